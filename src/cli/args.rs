@@ -48,6 +48,9 @@ pub struct Args {
     /// the flag.
     #[arg(skip)]
     pub foreign_flags: BTreeMap<String, String>,
+    /// True if the command was given `--json`.
+    #[arg(skip)]
+    pub is_json: bool,
 }
 
 /// The environment variable that passes on the cluster from Docker's own `--host` or `--context`, as in
@@ -74,7 +77,7 @@ impl Args {
 
     /// Returns the clap definition of the command line, with the help wrapped for a terminal that is `columns` wide.
     fn command_line_in(columns: Option<usize>) -> Command {
-        let command = help::laid_out(Self::command(), columns);
+        let command = help::laid_out(Self::command().mut_subcommands(with_json), columns);
         let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
         UNUSED.iter().fold(command, |command, (verb, unused)| {
             // A flag that a verb has itself is not taken over from the global ones.
@@ -94,8 +97,21 @@ impl Args {
             .map_err(|advice| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, advice))?;
         let matches = command.try_get_matches_from_mut(args)?;
         let args = Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
-        Ok(Self { foreign_flags: foreign_flags(&command, matches.subcommand_name().unwrap_or_default()), ..args })
+        let (verb, own) = matches.subcommand().unwrap_or(("", &matches));
+        let is_json = matches!(own.try_get_one("json"), Ok(Some(true)));
+        Ok(Self { foreign_flags: foreign_flags(&command, verb), is_json, ..args })
     }
+}
+
+/// Adds `--json` to a command and its subcommands, if it can print JSON.
+fn with_json(verb: Command) -> Command {
+    let help = match verb.get_name() {
+        "console" | "demo" | "replay" | "sim" | "tasks" | "completions" | "man" => return verb,
+        "logs" => "Print JSON, one object per line",
+        "events" => "Print JSON, one event per line",
+        _ => "Print JSON",
+    };
+    verb.arg(clap::arg!(--json).help(help).help_heading("Output").global(true))
 }
 
 fn foreign_flags(command: &Command, typed: &str) -> BTreeMap<String, String> {
@@ -209,9 +225,6 @@ pub struct SurveyArgs {
     /// Docker Hub counts these requests as pulls.
     #[arg(long)]
     pub details: bool,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 /// Options that become part of a plan.
@@ -435,9 +448,6 @@ pub struct PlanApplyArgs {
     pub plan: PlanArgs,
     #[command(flatten)]
     pub apply: SharedApplyArgs,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 /// The subcommands; without one, the console opens.
@@ -457,9 +467,6 @@ pub enum Verb {
         /// Also query Patroni members that publish no port, through `docker exec` or a helper service
         #[arg(long, hide_short_help = true)]
         ask: bool,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Show why a service or a node fails, and what to do next
     #[command(before_help = help::WHY)]
@@ -469,9 +476,6 @@ pub enum Verb {
         /// Also measure disks and the other nodes, with a temporary service
         #[arg(long)]
         all_nodes: bool,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Show the CPU, memory and disk usage of services and nodes
     #[command(before_help = help::TOP, alias = "stats")]
@@ -510,9 +514,6 @@ pub enum Verb {
         /// Nothing else in the file changes. `-` reads standard input and writes standard output.
         #[arg(long, value_name = "FILE", requires = "group", conflicts_with = "permanent", help_heading = "Output")]
         write: Option<PathBuf>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Check pins, running images and labels
     #[command(before_help = help::CHECK)]
@@ -538,9 +539,6 @@ pub enum Verb {
         allow: Vec<Code>,
         #[command(flatten)]
         edit: PinEditArgs,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Show or save the plan for a change of images
     #[command(before_help = help::PLAN)]
@@ -554,9 +552,6 @@ pub enum Verb {
         /// Save the plan to this file for `pinnace apply FILE`; `-` is standard output
         #[arg(long, value_name = "FILE", help_heading = "Output")]
         out: Option<PathBuf>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Change a service's image or settings, and roll back if it fails
     #[command(before_help = help::UPDATE, override_usage = "pinnace update [OPTIONS] <SERVICE>")]
@@ -574,12 +569,11 @@ pub enum Verb {
         plan: PlanArgs,
         #[command(flatten)]
         apply: SharedApplyArgs,
+        #[command(flatten)]
+        safeguards: Safeguards,
         /// Print the plan without applying it
         #[arg(long, help_heading = "Output")]
         dry_run: bool,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Update all services to their newest patch versions
     #[command(before_help = help::REFRESH)]
@@ -652,9 +646,6 @@ pub enum Verb {
         choice: ResumeChoice,
         #[command(flatten)]
         apply: SharedApplyArgs,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Record the working deploys of other tools, for later rollbacks
     #[command(before_help = help::RECORD)]
@@ -667,9 +658,6 @@ pub enum Verb {
         /// Name of the protected cluster, to confirm the write
         #[arg(long, value_name = "NAME", conflicts_with = "follow")]
         ack_cluster: Option<String>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Play a recording of the console
     #[command(before_help = help::REPLAY)]
@@ -691,9 +679,6 @@ pub enum Verb {
     Config {
         #[command(subcommand)]
         verb: ConfigVerb,
-        /// Print JSON
-        #[arg(long, global = true, help_heading = "Output")]
-        json: bool,
     },
     /// Show the keys of the console
     #[command(before_help = help::KEYS)]
@@ -701,9 +686,6 @@ pub enum Verb {
         /// Keymap to show instead of the configured one
         #[arg(long, value_name = "NAME")]
         keymap: Option<String>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
     /// Print a shell completion script for commands and names
     #[command(before_help = help::COMPLETIONS)]
@@ -728,9 +710,6 @@ pub enum Verb {
     History {
         /// Show only this stack, database or service
         what: Option<String>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
 }
 
@@ -877,9 +856,6 @@ pub struct SearchArgs {
     /// Search for images that contain this package, according to their SBOM
     #[arg(long, value_name = "NAME[@VERSION]", conflicts_with = "image")]
     pub package: Option<String>,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 fn line_count(text: &str) -> Result<u32, &'static str> {
@@ -908,9 +884,6 @@ pub struct LogsArgs {
     /// Follow the log until ctrl-c
     #[arg(long, short)]
     pub follow: bool,
-    /// Print JSON, one object per line
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -935,9 +908,6 @@ pub struct ScaleArgs {
     pub allow: Vec<String>,
     #[command(flatten)]
     pub apply: SharedApplyArgs,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 /// The choice of what to do with an unfinished change.
@@ -959,11 +929,7 @@ pub struct ResumeChoice {
 #[derive(Clone, Debug, Subcommand)]
 pub enum JournalVerb {
     /// List unreadable or contradictory entries; exit code 1 if there are any
-    Check {
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
-    },
+    Check,
     /// Show how the faulty entries would be repaired, or repair them
     Repair {
         /// Repair the entries; without this option, nothing is changed
@@ -972,14 +938,10 @@ pub enum JournalVerb {
         /// Name of the protected cluster, to confirm the repair
         #[arg(long, value_name = "NAME")]
         ack_cluster: Option<String>,
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
     },
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct InspectArgs {
     /// Image to inspect: `[registry[:port]/]repository[:tag][@sha256:…]`
     #[arg(value_name = "REF")]
@@ -1008,9 +970,6 @@ pub struct InspectArgs {
     /// Write `host[:port]`. pinnace uses HTTPS without verifying the certificate, or else plain HTTP.
     #[arg(long, value_name = "HOST")]
     pub plain_http: Vec<String>,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -1029,9 +988,6 @@ pub struct EventsArgs {
     /// Keep watching until interrupted, and record what happens
     #[arg(long, short, help_heading = "Output")]
     pub follow: bool,
-    /// Print JSON, one event per line
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -1044,9 +1000,6 @@ pub struct ReportArgs {
     /// Add the last log lines of up to ten failing services
     #[arg(long, help_heading = "Output")]
     pub logs: bool,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Copy, Debug, Subcommand)]
@@ -1073,11 +1026,7 @@ pub enum CompletionShell {
 pub enum NodeVerb {
     /// List the nodes; the exit code and the JSON are those of `status`
     #[command(alias = "list")]
-    Ls {
-        /// Print JSON
-        #[arg(long, help_heading = "Output")]
-        json: bool,
-    },
+    Ls,
     /// Move all tasks off nodes, for maintenance
     Drain(NodeArgs),
     /// Stop scheduling tasks on nodes; running tasks stay
@@ -1138,9 +1087,6 @@ pub struct NodeOptions {
     pub out: Option<PathBuf>,
     #[command(flatten)]
     pub apply: SharedApplyArgs,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 /// How `--drift` resolves a difference between a pin and the running image.

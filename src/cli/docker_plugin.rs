@@ -10,6 +10,7 @@ use clap::Parser;
 
 use super::args::NAMED_CLUSTER;
 use super::{Exit, Failure, Out, usage};
+use crate::out::Printer;
 
 /// The flags of `docker` itself.
 #[derive(Parser)]
@@ -45,7 +46,7 @@ pub(super) fn answer() -> Option<Exit> {
     let args: Vec<OsString> = std::env::args_os().collect();
     Path::new(args.first()?).file_name().filter(|name| *name == "docker-pinnace")?;
     if args.get(1).is_some_and(|first| first == "docker-cli-plugin-metadata") {
-        Out::Standard.json(&serde_json::json!({
+        Printer::default().json(&serde_json::json!({
             "SchemaVersion": "0.1.0", "Vendor": "pinnace", "Version": env!("PINNACE_VERSION"),
             "ShortDescription": "Pin, plan, apply and roll back images in a swarm",
         }));

@@ -319,8 +319,6 @@ Examples:
 
 #[cfg(test)]
 mod tests {
-    //! Holds the command line against the spellings of earlier versions.
-
     use crate::cli::args::Args;
 
     fn help(line: &str) -> String {

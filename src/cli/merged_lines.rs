@@ -10,7 +10,7 @@ use super::args::Verb;
 use super::connect::clusters::ClusterChoice;
 use super::connect::session::CliContext;
 use super::live::logs::lost_lines;
-use super::several_clusters::{choose, exit_of, run_on_one, wants_json};
+use super::several_clusters::{choose, exit_of, run_on_one};
 use super::{Exit, Failure};
 use crate::out::{ClusterLines, MergeBuffer, Out};
 use pinnace_core::swarm::logs::WINDOW;
@@ -41,7 +41,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         out.failure(&format!("cluster {}: {}", clean(cluster), failure.message), &failure.hint);
     };
     let print = |text: &str, is_late: bool| {
-        let mark = if is_late && !wants_json(verb) { "~ " } else { "" };
+        let mark = if is_late && !cli.out.is_json { "~ " } else { "" };
         out.stream_line(None, &format!("{mark}{text}"))
     };
     let release = |patience: Duration| {

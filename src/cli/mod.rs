@@ -19,8 +19,7 @@
 //! `connect/` opens a session on a cluster, and `failure.rs` defines the exit codes. `several_clusters.rs` and
 //! `merged_lines.rs` run a command on several clusters.
 //!
-//! `usage_error.rs` prints command-line errors, and `service_table.rs` builds tables with one row per service.
-//! `end_signals.rs` catches the signals that end a command. `docker_plugin.rs` runs the program as `docker pinnace`,
+//! `usage_error.rs` prints command-line errors. `docker_plugin.rs` runs the program as `docker pinnace`,
 //! and `docker_cancel.rs` detects that the user has cancelled such a run.
 
 mod change;
@@ -46,6 +45,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use args::{Args, ConfigVerb, JournalVerb, OnFailureArg, Verb};
+use change::refresh::RefreshOptions;
 use change::{apply, check, node, plan, refresh, resume, scale};
 use connect::config_files::settings;
 use connect::console_clusters;
@@ -146,8 +146,8 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
     let sudo = Process::real(Clock::Machine).sudo().filter(|_| given.is_empty());
     let invocation = Invocation { foreign_flags: args.foreign_flags, sudo, ..args.common.invocation(None) };
-    let cli =
-        CliContext { common: args.common, out: Printer { out, invocation: invocation.into() }, given, choice: None };
+    let out = Printer { out, invocation: invocation.into(), is_json: args.is_json };
+    let cli = CliContext { common: args.common, out, given, choice: None };
     let chosen = args.verb.unwrap_or(Verb::Console(args.console));
     // Log the name of the command, but none of its arguments.
     let name: String = format!("{chosen:?}").chars().take_while(|character| character.is_alphanumeric()).collect();
@@ -179,51 +179,54 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Console(shown) => Box::pin(console(cli, shown.record)).await,
         Verb::Demo(args) => Box::pin(demo::run(cli, args)).await,
         Verb::Replay { file } => replay::run(&cli.out, &file).await,
-        Verb::Status { group, ask, json } => {
-            status::run(cli, group.as_deref(), ask, status::View::Services, json).await
-        }
+        Verb::Status { group, ask } => status::run(cli, group.as_deref(), ask, status::View::Services).await,
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
         Verb::Tasks { target } => live::tasks::run(cli, target.as_deref()).await,
-        Verb::Why { target, all_nodes, json } => Box::pin(why::run(cli, &target, all_nodes, json)).await,
+        Verb::Why { target, all_nodes } => Box::pin(why::run(cli, &target, all_nodes)).await,
         Verb::Top(args) => Box::pin(live::top::run(cli, &args)).await,
         Verb::Outdated(asked) => Box::pin(images::outdated::run(cli, &asked)).await,
         Verb::Keep(asked) => Box::pin(images::keep::run(cli, &asked)).await,
         Verb::Prune(asked) => Box::pin(images::prune::run(cli, &asked)).await,
-        Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
-            Box::pin(change::stack_file::write(cli, &group, &file, json)).await
+        Verb::Pins { group: Some(group), write: Some(file), .. } => {
+            Box::pin(change::stack_file::write(cli, &group, &file)).await
         }
-        Verb::Check { group: Some(group), stack_file, env_file, allow, json, .. } if !stack_file.is_empty() => {
-            Box::pin(change::stack_file::check(cli, &group, &stack_file, &env_file, &allow, json)).await
+        Verb::Check { group: Some(group), stack_file, env_file, allow, .. } if !stack_file.is_empty() => {
+            Box::pin(change::stack_file::check(cli, &group, &stack_file, &env_file, &allow)).await
         }
-        Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
-        Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,
-        Verb::Check { explain: Some(code), json, .. } => check::explain(&cli.out, &code, json),
-        Verb::Check { group: Some(group), edit, allow, json, .. } => {
-            Box::pin(check::run(cli, &group, &edit, &allow, json)).await
+        Verb::Pins { group: Some(group), permanent: true, .. } => show_pins::permanent(cli, &group).await,
+        Verb::Pins { group, .. } => show_pins::run(cli, group.as_deref()).await,
+        Verb::Check { explain: Some(code), .. } => check::explain(&cli.out, &code),
+        Verb::Check { group: Some(group), edit, allow, .. } => Box::pin(check::run(cli, &group, &edit, &allow)).await,
+        Verb::Check { group: None, allow, .. } => Box::pin(check::run_on_swarm(cli, &allow)).await,
+        Verb::Plan { group, pin_args, plan: options, out } => {
+            Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref())).await
         }
-        Verb::Check { group: None, allow, json, .. } => Box::pin(check::run_on_swarm(cli, &allow, json)).await,
-        Verb::Plan { group, pin_args, plan: options, out, json } => {
-            Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref(), json)).await
-        }
-        Verb::Apply { group, pin_args, plan: ways, apply: how, dry_run, json }
+        Verb::Apply { group, pin_args, plan: ways, apply: how, safeguards, dry_run }
             if how.on_failure == Some(OnFailureArg::Alone) =>
         {
+            if safeguards.timeout.is_some() || safeguards.on_errors.is_some() {
+                return Err(usage(
+                    "`--on-failure alone` takes neither `--timeout` nor `--on-errors`",
+                    "leave them out",
+                ));
+            }
             let level = pin_args
                 .update
                 .ok_or_else(|| usage("`--on-failure alone` requires `--update`", "add `--update LEVEL`"))?
                 .into();
-            let (targets, skip, output) = (vec![group], pin_args.skip, refresh::Output::of(json, false));
-            let asked =
-                refresh::RefreshOptions { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
+            let (targets, skip, output) = (vec![group], pin_args.skip, refresh::Output::of(&cli.out, false));
+            let asked = RefreshOptions { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
             Box::pin(refresh::run(cli, &asked)).await
         }
-        Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
-            Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
+        Verb::Apply { group, pin_args, plan: options, apply: how, safeguards, dry_run } => {
+            Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, safeguards, dry_run)).await
         }
         Verb::Update(args) | Verb::Set(args) => Box::pin(change::service::run(cli, &args)).await,
-        Verb::Refresh(args) if args.undo => Box::pin(refresh::undo::run(cli, &args.into())).await,
-        Verb::Refresh(args) => Box::pin(refresh::run(cli, &args.into())).await,
+        Verb::Refresh(args) if args.undo => {
+            Box::pin(refresh::undo::run(cli, &RefreshOptions::of(args, &cli.out))).await
+        }
+        Verb::Refresh(args) => Box::pin(refresh::run(cli, &RefreshOptions::of(args, &cli.out))).await,
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
         Verb::Rollback { target, release: Some(number), prune, choice, args, .. } => {
             Box::pin(change::deploy::restore(cli, &target, number, prune, &choice, &args)).await
@@ -249,28 +252,24 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Deploy(args) => Box::pin(change::deploy::deploy(cli, &args)).await,
         Verb::Wait(args) => Box::pin(change::wait::run(cli, &args)).await,
         Verb::Scale(args) => Box::pin(scale::run(cli, &args)).await,
-        Verb::Resume { change, choice, apply: how, json } => {
-            Box::pin(resume::run(cli, &change, &choice, &how, json)).await
-        }
-        Verb::Record { follow: true, json, .. } => Box::pin(events::record_all(cli, json)).await,
-        Verb::Record { group, ack_cluster, json, .. } => {
-            record::run(cli, group.as_deref(), ack_cluster.as_deref(), json).await
-        }
+        Verb::Resume { change, choice, apply: how } => Box::pin(resume::run(cli, &change, &choice, &how)).await,
+        Verb::Record { follow: true, .. } => Box::pin(events::record_all(cli)).await,
+        Verb::Record { group, ack_cluster, .. } => record::run(cli, group.as_deref(), ack_cluster.as_deref()).await,
         Verb::Inspect(asked) => Box::pin(inspect::run(cli, &asked)).await,
-        Verb::Config { verb: ConfigVerb::Init, json } => config::init(cli, json),
-        Verb::Config { verb: ConfigVerb::Check, json } => config::check(cli, json),
-        Verb::Config { verb: ConfigVerb::Path, json } => config::path(cli, json),
-        Verb::Keys { keymap, json } => config::keys(cli, keymap.as_deref(), json),
+        Verb::Config { verb: ConfigVerb::Init } => config::init(cli),
+        Verb::Config { verb: ConfigVerb::Check } => config::check(cli),
+        Verb::Config { verb: ConfigVerb::Path } => config::path(cli),
+        Verb::Keys { keymap } => config::keys(cli, keymap.as_deref()),
         Verb::Completions { shell } => completion::print_script(&cli.out, shell),
         Verb::Man => completion::print_manual(&cli.out),
         Verb::Sim(asked) => sim::run(&asked).await,
-        Verb::Journal { verb: JournalVerb::Check { json } } => journal::check(cli, json).await,
-        Verb::Journal { verb: JournalVerb::Repair { yes, ack_cluster, json } } => {
-            journal::repair(cli, yes, ack_cluster.as_deref(), json).await
+        Verb::Journal { verb: JournalVerb::Check } => journal::check(cli).await,
+        Verb::Journal { verb: JournalVerb::Repair { yes, ack_cluster } } => {
+            journal::repair(cli, yes, ack_cluster.as_deref()).await
         }
         Verb::Events(asked) => Box::pin(events::run(cli, &asked)).await,
         Verb::Report(asked) => Box::pin(past::report::run(cli, &asked)).await,
-        Verb::History { what, json } => history::run(cli, what.as_deref(), json).await,
+        Verb::History { what } => history::run(cli, what.as_deref()).await,
     }
 }
 

@@ -23,33 +23,15 @@ pub fn supports_several_clusters(verb: &Verb) -> bool {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
         Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_empty(),
         Verb::Releases(args) => args.verb.is_none(),
-        Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
+        Verb::Journal { verb } => matches!(verb, JournalVerb::Check),
         Verb::Status { .. }
-        | Verb::Node { verb: NodeVerb::Ls { .. } }
+        | Verb::Node { verb: NodeVerb::Ls }
         | Verb::Report(_)
         | Verb::Why { .. }
         | Verb::Top(_)
         | Verb::History { .. }
         | Verb::Outdated(_)
         | Verb::Keep(_) => true,
-        _ => false,
-    }
-}
-
-pub fn wants_json(verb: &Verb) -> bool {
-    match verb {
-        Verb::Pins { json, .. }
-        | Verb::Check { json, .. }
-        | Verb::Status { json, .. }
-        | Verb::Node { verb: NodeVerb::Ls { json } }
-        | Verb::History { json, .. }
-        | Verb::Why { json, .. }
-        | Verb::Journal { verb: JournalVerb::Check { json } } => *json,
-        Verb::Outdated(asked) | Verb::Keep(asked) => asked.json,
-        Verb::Top(asked) => asked.json,
-        Verb::Logs(asked) => asked.json,
-        Verb::Events(asked) => asked.json,
-        Verb::Report(asked) => asked.json,
         _ => false,
     }
 }
@@ -113,7 +95,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let mut answers = Vec::new();
     while let Some((at, answer)) = running.next().await {
         let Some(answer) = answer else { continue };
-        if !wants_json(verb) {
+        if !cli.out.is_json {
             answer.print(&cli.out);
         }
         answers.push((at, answer));
@@ -123,7 +105,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let exit = exit_of(answers.iter().map(|(_, answer)| answer.exit()));
     let holes: Vec<String> =
         answers.iter().filter(|(_, answer)| answer.is_unusable()).map(|(_, answer)| clean(&answer.cluster)).collect();
-    if wants_json(verb) {
+    if cli.out.is_json {
         let clusters = answers.into_iter().map(|(_, answer)| answer.into_wire()).collect();
         cli.out.json(&SeveralClustersOutput { clusters });
     } else if !holes.is_empty() {
@@ -168,7 +150,8 @@ pub async fn run_on_one(
     let is_unnamed = choice.is_unnamed;
     let Invocation { foreign_flags, sudo, .. } = Invocation::clone(&cli.out.invocation);
     let invocation = Invocation { foreign_flags, sudo, ..cli.common.invocation(Some(&choice.name)) };
-    let own = CliContext { choice: Some(choice), out: Printer { out, invocation: invocation.into() }, ..cli.clone() };
+    let out = Printer { out, invocation: invocation.into(), is_json: cli.out.is_json };
+    let own = CliContext { choice: Some(choice), out, ..cli.clone() };
     let done = verb(&own, subcommand.clone()).await;
     let done = done.map_err(|failure| {
         let hint = own.out.invocation.sentence(&failure.hint);

@@ -90,6 +90,6 @@ mod tests {
         assert!(kept.text().contains("\"services_by\": \"tasks\""), "{}", kept.text());
         std::fs::write(folder.join(NAME), "{\"services_by\": \"colour\"}").unwrap();
         let why = read_layout(&folder).unwrap_err();
-        assert!(why.contains("console.json is ignored: unknown name `colour`"), "{why}");
+        assert!(why.contains("console.json is ignored: unknown variant `colour`"), "{why}");
     }
 }

@@ -23,8 +23,6 @@ use pinnace_pages::{Text, cut};
 pub use medium::Transcript;
 pub(crate) use medium::{Medium, Stream};
 pub(crate) use merge_buffer::MergeBuffer;
-use pinnace_core::finding::Finding;
-use pinnace_core::report::inspect::Section;
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
@@ -157,26 +155,6 @@ impl Out {
     /// argument.
     pub fn failure(&self, message: &str, hint: &str) {
         Printer::from(self.clone()).failure(message, hint);
-    }
-
-    /// Prints a value as JSON, with all control and format characters escaped.
-    pub fn json(&self, value: &impl Serialize) {
-        Printer::from(self.clone()).json(value);
-    }
-
-    /// Prints rows in columns, without headings.
-    pub fn table(&self, rows: &[Vec<String>]) {
-        Printer::from(self.clone()).table(rows);
-    }
-
-    /// Prints findings in their order, each with its hint.
-    pub fn findings(&self, findings: &[Finding]) {
-        Printer::from(self.clone()).findings(findings);
-    }
-
-    /// Prints sections, each with a title and two columns.
-    pub fn sections(&self, sections: &[Section]) {
-        Printer::from(self.clone()).sections(sections);
     }
 
     /// Prints a blank line, but only on a terminal.

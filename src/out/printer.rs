@@ -18,6 +18,8 @@ use super::{Out, Stream, standard_output};
 pub struct Printer {
     pub out: Out,
     pub invocation: Arc<Invocation>,
+    /// True if the user asked for JSON instead of text.
+    pub is_json: bool,
 }
 
 impl std::ops::Deref for Printer {
@@ -30,7 +32,7 @@ impl std::ops::Deref for Printer {
 
 impl From<Out> for Printer {
     fn from(out: Out) -> Self {
-        Self { out, invocation: Arc::default() }
+        Self { out, ..Self::default() }
     }
 }
 

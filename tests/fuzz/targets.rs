@@ -258,7 +258,8 @@ fn recording(data: &[u8]) {
 
 fn saved_plan(data: &[u8]) {
     if let Ok(saved) = SavedPlan::read(&text(data)) {
-        assert_eq!(SavedPlan::read(&saved.write()), Ok(saved));
+        let again = SavedPlan::new(saved.goal, saved.options, saved.plan);
+        assert_eq!(SavedPlan::read(&again.write()), Ok(again));
     }
 }
 

@@ -1,51 +1,13 @@
-//! Lays a [`Doc`] out as lines for a terminal or a pipe. A word is never split, so that it can be copied.
+//! Shortens and wraps texts. A word is never split, so that it can be copied.
 
 use textwrap::core::Fragment;
 use textwrap::wrap_algorithms::wrap_first_fit;
 
 use crate::wrap::{end, middle, width};
-use crate::{Block, Doc, Table, Text, Tone};
+use crate::{Text, Tone};
 
 /// The minimum width to which an image's name is truncated.
 const SHORTEST_NAME: usize = 5;
-/// The indentation of facts and their hints.
-const INDENT: usize = 2;
-
-impl Doc {
-    /// Lays the document out for a width of `room` columns. With `None`, lines are not wrapped.
-    pub fn lines(&self, room: Option<usize>) -> Vec<Text> {
-        let is_labelled = |block: &Block| matches!(block, Block::Fact(_) | Block::Next(_));
-        let (mut lines, mut has_gap) = (Vec::new(), false);
-        for blocks in self.blocks.chunk_by(|one, next| is_labelled(one) && is_labelled(next)) {
-            let own = match &blocks[0] {
-                Block::Gap => {
-                    has_gap = !lines.is_empty();
-                    continue;
-                }
-                Block::Line(text) => hanging(&Text::default(), text, room),
-                Block::Paragraph { lead, text } => hanging(lead, text, room),
-                Block::Table(table) => table.lines(room),
-                Block::Fact(_) | Block::Next(_) => labelled(blocks, room),
-            };
-            lines.extend(std::mem::take(&mut has_gap).then(Text::default));
-            lines.extend(own);
-        }
-        lines
-    }
-}
-
-/// Aligns facts in two columns. The next steps come last, where the reader's eye rests after a command.
-fn labelled(blocks: &[Block], room: Option<usize>) -> Vec<Text> {
-    let (mut table, mut hints) = (Table::labelled(INDENT), Doc::default());
-    for block in blocks {
-        match block {
-            Block::Fact(fact) => table.row([Tone::Quiet.of(fact.label), fact.text.clone()]),
-            Block::Next(step) => hints.hint(INDENT, &step.to_string()),
-            _ => {}
-        }
-    }
-    [table.lines(room), hints.lines(room)].concat()
-}
 
 pub(crate) fn cells(text: &Text) -> usize {
     text.iter().map(|(_, span)| width(span)).sum()

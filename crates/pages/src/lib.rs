@@ -16,6 +16,7 @@ pub mod history;
 mod incident;
 mod input;
 mod layout;
+mod lines;
 pub mod node;
 pub mod outcome;
 pub mod placement;

@@ -55,7 +55,8 @@ pub fn build(input: &Input<'_>, node: &Node, report: &NodeReport) -> Doc {
     doc.next(next_step(world, node).filter(|_| found.is_none()));
     if let Some(used) = world.node_usage(&node.id) {
         for (label, gauge) in [("CPU", used.cpu()), ("memory", used.memory()), ("disk", used.disk())] {
-            doc.fact(label, [usage::gauge(&gauge)]);
+            let remark = if gauge.is_at_limit && label != "CPU" { ", almost full" } else { "" };
+            doc.fact(label, [usage::tone(&gauge).of(gauge.text.clone() + remark)]);
         }
     }
     let failure = world.usage_failure(node).filter(|_| world.node_usage(&node.id).is_none());

@@ -65,6 +65,8 @@ pub(crate) fn add_facts(doc: &mut Doc, input: &Input<'_>, report: &ServiceReport
     doc.next(next_steps(input, report));
 
     add_health_check(doc, input, service);
+    let crashes = world.health(&service.id).and_then(|health| health.crashes.as_ref());
+    doc.fact("crashes", crashes.filter(|all| all.last_hour.count > all.count).and_then(|all| all.describe_hour()));
     doc.fact("log", &around.quiet);
     let stopping = world.tasks(&service.id).iter().any(Task::is_stopping).then(|| "still stopping".into());
     doc.fact("old tasks", old_version(world, service).map(warn).or(stopping));
@@ -109,7 +111,7 @@ pub(crate) fn add_causes(doc: &mut Doc, report: &ServiceReport<'_>) {
     // An unknown cause is not worth a line once the failures have stopped.
     let is_known = |found: &Diagnosis| found.suspects.first().is_some_and(|first| first.kind != SuspectKind::Unknown);
     if let Some(found) = report.diagnosis.as_ref().filter(|found| found.is_wrong || is_known(found)) {
-        doc.weighted(Weight::Cause, if found.is_wrong { "cause" } else { "earlier" }, found.describe_cause());
+        doc.weighted(Weight::Cause, "cause", found.describe_cause());
         doc.weighted(Weight::Cause, "also", found.further_causes(true));
     }
 }

@@ -100,6 +100,9 @@ pub fn column_widths(columns: &[Column], wanted: &[usize], room: usize, assured:
             widths[at] = 0;
         }
     }
+    if let Some(at) = with_fit(Fit::Rest).find(|at| widths[*at] > 0) {
+        widths[at] = columns[at].least().max(WORD);
+    }
     for at in with_fit(Fit::Rest).chain(with_fit(Fit::Wrap)).filter(|at| columns[*at].least == 0) {
         let spare = with_fit(Fit::Tag).filter(|_| columns[at].fit == Fit::Wrap);
         if total_width(&widths) > assured + spare.map(|tags| widths[tags].saturating_sub(PROSE)).sum::<usize>() {

@@ -64,13 +64,20 @@ fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [Text; N] {
 }
 
 pub fn service_columns() -> [Column; 4] {
-    [("SERVICE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole), ("MEASURED", Fit::Optional)]
+    [("SERVICE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole), ("", Fit::Wrap)]
         .map(|(heading, fit)| Column::new(heading, fit))
 }
 
 pub fn service_row(row: &ServiceUsageRow) -> Vec<Text> {
     let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
-    vec![Text::from(&row.name), cpu, memory, Tone::Quiet.of(row.measured())]
+    let measured = row.tasks.iter().filter(|task| task.usage.is_some()).count();
+    let note = format!("{measured} of {} tasks measured", row.tasks.len());
+    vec![
+        Text::from(&row.name),
+        cpu,
+        memory,
+        Tone::Quiet.of(if (1..row.tasks.len()).contains(&measured) { &note } else { "" }),
+    ]
 }
 
 pub fn node_columns() -> [Column; 5] {

@@ -292,6 +292,6 @@ mod tests {
         assert_eq!(json, "\"move-unit-down\"");
         assert_eq!(serde_json::from_str::<Action>(&json).unwrap(), Action::MoveUnitDown);
         let error = serde_json::from_str::<Action>("\"fly\"").unwrap_err().to_string();
-        assert!(error.starts_with("unknown name `fly`"), "{error}");
+        assert!(error.starts_with("unknown variant `fly`"), "{error}");
     }
 }

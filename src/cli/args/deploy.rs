@@ -57,7 +57,7 @@ pub struct DeployArgs {
     pub how: ProposalArgs,
 }
 
-/// The options of `deploy`, `update` and `set` that decide when a rollout has failed.
+/// The options of `deploy`, `update`, `set` and `apply` that decide when a rollout has failed.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Safeguards {
     /// Fail if the rollout is still stuck after this time
@@ -82,6 +82,12 @@ pub enum OnErrors {
     RollBack,
     /// Only print the errors
     Report,
+}
+
+impl From<OnErrors> for pinnace_core::change::OnErrors {
+    fn from(chosen: OnErrors) -> Self {
+        if chosen == OnErrors::RollBack { Self::RollBack } else { Self::Keep }
+    }
 }
 
 #[derive(Clone, clap::Args)]
@@ -142,9 +148,6 @@ pub struct ProposalArgs {
     pub care: CareArgs,
     #[command(flatten)]
     pub apply: SharedApplyArgs,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 impl ProposalArgs {
@@ -154,8 +157,8 @@ impl ProposalArgs {
 }
 
 impl From<PlanApplyArgs> for ProposalArgs {
-    fn from(PlanApplyArgs { dry_run, plan, apply, json, .. }: PlanApplyArgs) -> Self {
-        Self { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json }
+    fn from(PlanApplyArgs { dry_run, plan, apply, .. }: PlanApplyArgs) -> Self {
+        Self { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply }
     }
 }
 
@@ -186,7 +189,4 @@ pub struct WaitArgs {
     /// Reason for the rollback, shown in the history
     #[arg(long, value_name = "TEXT", default_value = "the deploy failed", hide_default_value = true)]
     pub reason: String,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }

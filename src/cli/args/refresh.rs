@@ -71,9 +71,6 @@ pub struct RefreshArgs {
     /// Print nothing unless a service was updated or needs attention
     #[arg(long, short = 'q', conflicts_with_all = ["json", "dry_run"], help_heading = "Output")]
     pub quiet: bool,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -84,7 +81,4 @@ pub struct PruneArgs {
     /// Print the plan, and remove nothing
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }

@@ -6,9 +6,6 @@ pub struct ReleasesArgs {
     pub verb: Option<ReleasesVerb>,
     /// A stack, a database or a service; default: all of them
     pub group: Option<String>,
-    /// Print JSON
-    #[arg(long, global = true, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Debug, clap::Subcommand)]

@@ -12,9 +12,6 @@ pub struct TopArgs {
     /// Sort by this column, highest first
     #[arg(long, value_name = "BY", default_value = "cpu", help_heading = "Output")]
     pub sort: SortArg,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use pinnace_core::admission::{Admitted, Need};
 use pinnace_core::change::{
-    self, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
+    ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeTicket;
@@ -23,9 +23,9 @@ use pinnace_engine::process::EndSignals;
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
+use super::progress_text;
 use super::result::ChangeResult;
-use super::{outcome_text, progress_text};
-use crate::cli::args::{OnErrors, OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
+use crate::cli::args::{OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs, Safeguards, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::failure::StartFailure;
@@ -40,9 +40,11 @@ pub async fn apply(
     pin_args: &PinArgs,
     ways: &PlanArgs,
     how: &SharedApplyArgs,
-    (dry_run, json): (bool, bool),
+    safeguards: Safeguards,
+    dry_run: bool,
 ) -> Result<Exit, Failure> {
-    let session = Session::open(cli)?;
+    let mut session = Session::open(cli)?;
+    session.apply_safeguards(safeguards);
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
         if pin_args.is_some() || *ways != PlanArgs::default() {
@@ -60,7 +62,7 @@ pub async fn apply(
     } else {
         super::plan::of_pins(&session, &mut world, group, pin_args, ways).await?
     };
-    show_or_apply(&session, drawn, how, dry_run, None, json).await
+    show_or_apply(&session, drawn, how, dry_run, None).await
 }
 
 /// Resolves `target`, plans the goal that `goal` builds, and applies the plan. With `--dry-run` or `--out`, the plan is
@@ -87,7 +89,7 @@ pub async fn plan_and_apply(
     }
     let options = PlanOptions { rollback, ..planning::options(&world, goal.group(), &how.plan)? };
     let drawn = PlanWithInput::with_options(&session, &mut world, goal, options).await?;
-    show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
+    show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref()).await
 }
 
 /// Prints a plan and applies it. Nothing is applied for a dry run, if the plan is saved to `out`, if there is nothing
@@ -98,13 +100,12 @@ pub async fn show_or_apply(
     how: &SharedApplyArgs,
     dry_run: bool,
     out: Option<&Path>,
-    json: bool,
 ) -> Result<Exit, Failure> {
     if dry_run || out.is_some() {
-        return drawn.show(session, out, how.settle, json);
+        return drawn.show(session, out, how.settle);
     }
     let plan = &drawn.draft.plan;
-    if !json {
+    if !session.out.is_json {
         // Routine runs omit the notes that earlier plans already had. A person who pins an image at a terminal may not
         // have seen those plans, and gets all notes.
         let is_routine = (plan.deploys_file() || progress_text::is_logged(session)) && !session.is_verbose;
@@ -123,20 +124,20 @@ pub async fn show_or_apply(
     };
     match admitted.await {
         Ok(None) => {
-            if json {
+            if session.out.is_json {
                 session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "nothing-to-do" });
             }
             Ok(done)
         }
         Ok(Some(admitted)) => {
-            follow(session, admitted, how, None, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
+            follow(session, admitted, how, None).await.map(|exit| if exit == Exit::Done { done } else { exit })
         }
         Err(refusal) => {
-            if !json {
+            if !session.out.is_json {
                 session.out.gap();
             }
             let exit = refusal.report(&session.out);
-            if json {
+            if session.out.is_json {
                 session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "not-started" });
             }
             Ok(if exit == Exit::Choice && plan.has_dead_end() { Exit::Trouble } else { exit })
@@ -191,26 +192,22 @@ pub async fn follow(
     admitted: Admitted,
     how: &SharedApplyArgs,
     rerun: Option<Rerun>,
-    json: bool,
 ) -> Result<Exit, Failure> {
     let plan = &admitted.plan().clone();
-    let (progress, outcome) = Box::pin(carry_out(session, admitted, how, rerun, json)).await?;
-    let result = Box::pin(ChangeResult::read(session, plan, progress, outcome, json)).await;
-    if json {
-        session.out.json(&result.to_json());
-    }
-    outcome_text::print(session, &result, json);
+    let (progress, outcome) = Box::pin(carry_out(session, admitted, how, rerun, session.out.is_json)).await?;
+    let result = Box::pin(ChangeResult::read(session, plan, progress, outcome)).await;
+    result.print(session);
     Ok(result.exit())
 }
 
-/// Applies a change, and prints its progress unless `json` is set. On a signal, the current step finishes and the
+/// Applies a change, and prints its progress unless it `is_silent`. On a signal, the current step finishes and the
 /// change is left unfinished.
 pub(super) async fn carry_out(
     session: &Session,
     admitted: Admitted,
     how: &SharedApplyArgs,
     rerun: Option<Rerun>,
-    json: bool,
+    is_silent: bool,
 ) -> Result<(Progress, RunOutcome), StartFailure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change, |ticket| {
@@ -226,10 +223,7 @@ pub(super) async fn carry_out(
         OnFailureArg::Alone => None,
     });
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
-    let on_errors = session.on_errors.map(|chosen| match chosen {
-        OnErrors::RollBack => change::OnErrors::RollBack,
-        OnErrors::Fail | OnErrors::Report => change::OnErrors::Keep,
-    });
+    let on_errors = session.on_errors.map(Into::into);
     let chosen = PolicyChoice { on_failure, on_errors, settle_seconds: how.settle, stuck_seconds: how.stuck };
     let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
     let options = ExecuteOptions { is_rerun: rerun.is_some(), deadline: session.deadline, ..options };
@@ -241,7 +235,7 @@ pub(super) async fn carry_out(
     let signals = tokio::spawn(stop_on_signal(session.out.clone(), signals, orders));
     let running = tokio::spawn(execute(session.cluster.clone(), start, options, control));
     let mut progress = Progress::new(plan.steps.len());
-    if json {
+    if is_silent {
         while let Some(event) = events.recv().await {
             progress.apply(&event);
         }

@@ -21,13 +21,7 @@ use crate::out::Printer;
 
 /// Runs `pinnace check GROUP`: prints the findings about the current pins, with `edit` applied, and about the running
 /// images. Exits with 1 if a finding is an error.
-pub async fn run(
-    cli: &CliContext,
-    group: &str,
-    edit: &PinEditArgs,
-    allow: &[Code],
-    json: bool,
-) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, group: &str, edit: &PinEditArgs, allow: &[Code]) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
@@ -47,11 +41,11 @@ pub async fn run(
     findings.retain(|finding| {
         scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)
     });
-    Ok(report(&session.out, &group, &checked, findings, allow, json))
+    Ok(report(&session.out, &group, &checked, findings, allow))
 }
 
 /// Runs `pinnace check` without a target: checks the pins and running images of every group in the swarm.
-pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Result<Exit, Failure> {
+pub async fn run_on_swarm(cli: &CliContext, allow: &[Code]) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let (mut world, mut facts) = (session.world().await?, session.facts());
     let groups: Vec<GroupKey> = world.groups().map(|(group, _)| group.clone()).collect();
@@ -69,7 +63,7 @@ pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Resul
     warn_of_idle_rules(&session, &world, pinned);
 
     let out = &session.out;
-    if json {
+    if out.is_json {
         let groups =
             checked.iter().map(|(group, findings)| CheckOutput { group, findings, trust: &[] as &[TrustCoverage] });
         out.json(&SwarmCheckOutput { groups: groups.collect() });
@@ -142,11 +136,10 @@ pub(super) fn report(
     checked: &CheckReport,
     mut findings: Vec<Finding>,
     allow: &[Code],
-    json: bool,
 ) -> Exit {
     let exit = apply_allowances(&mut findings, allow);
     let findings = gathered(findings);
-    if json {
+    if out.is_json {
         out.json(&CheckOutput { group, findings: &findings, trust: &checked.trust });
         return exit;
     }
@@ -180,7 +173,7 @@ fn apply_allowances(findings: &mut [Finding], allow: &[Code]) -> Exit {
 }
 
 /// Prints the explanation of a finding code, or of every code if `code` is `all`.
-pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
+pub fn explain(out: &Printer, code: &str) -> Result<Exit, Failure> {
     let codes: Vec<Code> = match (code, Code::named(code)) {
         ("all", _) => Code::ALL.to_vec(),
         (_, Some(code)) => vec![code],
@@ -188,7 +181,7 @@ pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
             return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings.lists("all findings")));
         }
     };
-    if json {
+    if out.is_json {
         out.json(&codes.iter().map(CodeEntry::from).collect::<Vec<_>>());
     } else {
         let texts: Vec<String> = codes.iter().map(|code| code.explained()).collect();

@@ -14,7 +14,6 @@ pub(super) mod apply;
 pub(super) mod check;
 pub(super) mod deploy;
 pub(super) mod node;
-mod outcome_text;
 mod paused_update;
 pub(super) mod pin_edit;
 pub(super) mod plan;

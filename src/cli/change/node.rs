@@ -22,7 +22,7 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
         NodeVerb::Promote(how) => (NodeAction::Promote, how),
         NodeVerb::Demote(how) => (NodeAction::Demote, how),
         NodeVerb::Rm(how) => (NodeAction::Remove, how),
-        NodeVerb::Ls { json } => return Box::pin(status::run(cli, None, false, status::View::Nodes, *json)).await,
+        NodeVerb::Ls => return Box::pin(status::run(cli, None, false, status::View::Nodes)).await,
         NodeVerb::Label(how) => return label(cli, how).await,
     };
     let session = Session::open(cli)?;
@@ -49,5 +49,5 @@ async fn label(cli: &CliContext, how: &NodeLabelArgs) -> Result<Exit, Failure> {
 async fn change(session: &Session, mut world: World, goal: Goal, how: &NodeOptions) -> Result<Exit, Failure> {
     let ways = PlanArgs { allow: how.allow.clone(), ..PlanArgs::default() };
     let drawn = PlanWithInput::up(session, &mut world, goal, &ways).await?;
-    apply::show_or_apply(session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
+    apply::show_or_apply(session, drawn, &how.apply, how.dry_run, how.out.as_deref()).await
 }

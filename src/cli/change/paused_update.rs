@@ -43,15 +43,14 @@ pub(super) async fn finish(
     world: &mut World,
     service: &Service,
     how: &SharedApplyArgs,
-    json: bool,
 ) -> Result<Exit, Failure> {
     let goal = Goal::Finish { group: GroupKey::of(service), service: service.name.clone() };
     let drawn = PlanWithInput::with_options(session, world, goal, PlanOptions::default()).await?;
-    apply::show_or_apply(session, drawn, how, false, None, json).await
+    apply::show_or_apply(session, drawn, how, false, None).await
 }
 
-pub(super) fn offer(session: &Session, world: &World, service: &Service, json: bool) -> Exit {
-    if json {
+pub(super) fn offer(session: &Session, world: &World, service: &Service) -> Exit {
+    if session.out.is_json {
         let choices = vec![ResumeChoiceEntry { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
         session.out.json(&UpdateOffer { service: &service.name, outcome: "not-started", choices });
     } else {

@@ -19,11 +19,10 @@ pub async fn run(
     pin_args: &PinArgs,
     ways: &PlanArgs,
     out: Option<&Path>,
-    json: bool,
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
-    of_pins(&session, &mut world, group, pin_args, ways).await?.show(&session, out, None, json)
+    of_pins(&session, &mut world, group, pin_args, ways).await?.show(&session, out, None)
 }
 
 /// Plans what `pin_args` asks for: a pin edit, a drift resolution, or an update to the newest images.

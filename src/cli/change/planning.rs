@@ -102,13 +102,7 @@ impl PlanWithInput {
     ///
     /// # Errors
     /// If the file cannot be written, or already exists and is not a saved plan.
-    pub fn show(
-        self,
-        session: &Session,
-        out: Option<&Path>,
-        seconds: Option<u64>,
-        json: bool,
-    ) -> Result<Exit, Failure> {
+    pub fn show(self, session: &Session, out: Option<&Path>, seconds: Option<u64>) -> Result<Exit, Failure> {
         if let Some(file) = out.filter(|file| !is_standard_stream(file) && !is_replaceable(file)) {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "choose another file with `--out`"));
@@ -117,7 +111,7 @@ impl PlanWithInput {
         if out.is_some_and(is_standard_stream) {
             // With `--out -`, stdout must contain nothing but the saved plan.
             print(Stream::Error);
-        } else if json {
+        } else if session.out.is_json {
             session.out.json(&without_spec_hashes(&self.draft.plan));
         } else {
             print(Stream::Output);

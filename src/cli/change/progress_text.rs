@@ -87,6 +87,9 @@ pub async fn print(
 /// Shows what a command is waiting for, outside the steps of a change. On a terminal, the text replaces the previous
 /// status line.
 pub(super) fn tell(session: &Session, text: &str) {
+    if session.out.is_json {
+        return;
+    }
     if is_logged(session) {
         log(&session.out, session.cluster.docker.clock().now(), Text::from(text));
     } else {

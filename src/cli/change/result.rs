@@ -7,6 +7,7 @@ use pinnace_core::change::{ChangeState, Progress, StepProgress};
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::diagnosis::{Diagnosis, ServiceReport};
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::journal::KeptRelease;
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
@@ -14,14 +15,14 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::v1::{ChangeOutput, DeployOutput, NewErrorEntry};
 use pinnace_engine::execute::RunOutcome;
+use pinnace_pages::outcome::{self, Ended, ending};
+use pinnace_pages::{Doc, Tone};
 
+use super::progress_text::is_logged;
 use crate::cli::Exit;
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
-
-/// The hint for a command that failed because a service logs new errors.
-pub(super) const ON_ERRORS: &str =
-    "when a deploy causes new errors, `--on-errors roll-back` rolls it back, and `--on-errors report` lets it pass";
+use crate::out::{Printer, Stream};
 
 pub struct ChangeResult<'a> {
     pub plan: &'a Plan,
@@ -37,7 +38,7 @@ pub struct ChangeResult<'a> {
 }
 
 impl<'a> ChangeResult<'a> {
-    pub async fn read(session: &Session, plan: &'a Plan, mut progress: Progress, run: RunOutcome, json: bool) -> Self {
+    pub async fn read(session: &Session, plan: &'a Plan, mut progress: Progress, run: RunOutcome) -> Self {
         let is_left_open = |step: &StepProgress| {
             matches!(run, RunOutcome::Unfinished(_))
                 && matches!(step.state, StepState::Updating | StepState::RollingBack)
@@ -70,36 +71,50 @@ impl<'a> ChangeResult<'a> {
             }
         }
 
-        let naming = if json { Naming::Short } else { session.out.naming() };
-        let running =
-            if plan.deploys_file() || !json { read_running(session, plan, &progress, naming).await } else { None };
+        let naming = if session.out.is_json { Naming::Short } else { session.out.naming() };
+        let running = if plan.deploys_file() || !session.out.is_json {
+            read_running(session, plan, &progress, naming).await
+        } else {
+            None
+        };
         let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
         let mut judged = progress.clone();
         if session.on_errors == Some(OnErrors::Report) {
             judged.effects.values_mut().filter(|effect| !effect.crashes()).for_each(|effect| effect.harm = None);
         }
-        let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
-        // `--on-errors` does not cover crashes.
-        if let Some((_, effect)) =
-            judged.broken_service().filter(|(_, effect)| session.has_safeguards && !effect.crashes())
-        {
-            if let Some(job) = judged.started_job(plan).filter(|_| effect.is_outage() && session.on_errors.is_none()) {
-                let name = naming.choose(&plan.group, &job.member, &job.name);
-                let why = format!("the new version was kept, because the old one may not fit the data after {name}");
-                outcome.next.insert(0, why.into());
-            }
-            // A job may have broken a service that the deploy did not change.
-            if effect.culprits.is_empty() {
-                outcome.next.push("`--on-errors report` lets a deploy pass despite new errors".into());
-            } else if session.on_errors != Some(OnErrors::RollBack) && outcome.verdict != Verdict::Failed {
-                outcome.next.push(ON_ERRORS.into());
-            }
+        let change = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() };
+        let mut outcome = change.outcome(naming);
+        if session.has_safeguards {
+            ending::offer_on_errors(&mut outcome, &change, session.on_errors.map(Into::into), naming);
         }
         Self { plan, progress, run, outcome, diagnoses, created, running }
     }
 
-    pub fn diagnosis(&self, service: &str) -> Option<&Diagnosis> {
-        self.diagnoses.iter().find(|(name, _)| name == service).map(|(_, diagnosis)| diagnosis)
+    /// Prints the outcome. With `--json`, the hints still go to stderr.
+    pub fn print(&self, session: &Session) {
+        let (out, Self { plan, progress, outcome, diagnoses, created, .. }) = (&session.out, self);
+        let (ended, change) = (Ended { plan, progress, outcome, diagnoses, created }, plan.change_name());
+        if out.is_json {
+            out.json(&self.to_json());
+        } else {
+            out.print(&outcome::build(&ended, out.naming(), is_logged(session)));
+        }
+        if !(out.is_json || (outcome.verdict == Verdict::Done && session.is_nested)) {
+            // A canary hold is ended before the change begins, so the duration would leave out that time.
+            let begun = progress.begun.filter(|_| plan.ends_hold.is_none());
+            let took = begun.map(|begun| session.cluster.docker.clock().now().since(begun));
+            let kept = |number| KeptRelease { number, is_new: true, cannot_restore: progress.not_in_release.clone() };
+            let verdict = ending::verdict(outcome, &change, took, progress.release.map(kept));
+            print_ending(out, outcome.verdict, &verdict, self.running.as_deref());
+        }
+        if out.has_failed() {
+            out.remark(&format!("the output of change {change} could not be written; outcome: {}", self.label()));
+        }
+
+        let advice = ending::advice(&ended).filter(|_| !out.is_json).map(|hint| out.invocation.place_flags(hint));
+        let hints = advice.into_iter().chain(ending::hints(&ended).iter().map(ToString::to_string).collect::<Vec<_>>());
+        let mut printed = BTreeSet::new();
+        hints.filter(|hint| printed.insert(hint.clone())).for_each(|hint| out.hint(&hint));
     }
 
     pub fn exit(&self) -> Exit {
@@ -131,6 +146,20 @@ impl<'a> ChangeResult<'a> {
             deploy,
             ..ChangeOutput::new(self.plan, &self.progress, self.label(), &self.diagnoses)
         }
+    }
+}
+
+/// Prints the closing lines of a change or of `pinnace wait`: the verdict, and what is running.
+pub(super) fn print_ending(out: &Printer, verdict: Verdict, words: &Doc, running: Option<&str>) {
+    if verdict != Verdict::Done {
+        out.gap();
+    }
+    let is_result = matches!(verdict, Verdict::Done | Verdict::Undone | Verdict::Held);
+    out.print_to(if is_result { Stream::Output } else { Stream::Error }, words);
+    if let Some(running) = running {
+        let mut doc = Doc::default();
+        doc.paragraph(Tone::Strong.of("now:") + " ", running);
+        out.print(&doc);
     }
 }
 

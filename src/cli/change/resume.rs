@@ -34,7 +34,6 @@ pub async fn run(
     change: &str,
     choice: &ResumeChoice,
     how: &SharedApplyArgs,
-    json: bool,
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -57,9 +56,9 @@ pub async fn run(
         session.cluster.read(&mut world, [FactQuery::Tasks(service.id.clone())]).await?;
         // A paused update is no change of pinnace, so `--roll-back` and `--keep` do not apply. The offer has the rollback's command.
         if order == Some(OperatorCommand::Continue) {
-            return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
+            return Box::pin(paused_update::finish(&session, &mut world, &service, how)).await;
         }
-        return Ok(paused_update::offer(&session, &world, &service, json));
+        return Ok(paused_update::offer(&session, &world, &service));
     }
     let of_target = || {
         let (group, _) = selector::target(&world, change).or_else(selector::or_nodes).ok()?;
@@ -78,7 +77,7 @@ pub async fn run(
     let ticket = entry.ticket.clone();
     if ticket.labels.state.is_terminal() {
         let state = ticket.labels.state.label();
-        if json {
+        if session.out.is_json {
             session.out.json(&EndedChangeOutput { change: &ticket.change, outcome: "nothing-to-do", state });
         } else {
             session.out.say(&format!("change {} has ended: {state}", ticket.name()));
@@ -95,7 +94,7 @@ pub async fn run(
         return Err(apply::not_taken_over(&ticket.name(), TakeoverRefusal::NoRecord));
     };
     if ticket.resumable_policy(&record).is_none() {
-        if !json {
+        if !session.out.is_json {
             session.out.print(&steps(&session, &entry, &record));
         }
         return Err(StartRefusal::Newer { change: ticket.name() }.into());
@@ -105,7 +104,7 @@ pub async fn run(
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing: Vec<_> = missing.map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect();
         session.cluster.read(&mut world, missing).await?;
-        offer(&session, &entry, &record, &world, json).await;
+        offer(&session, &entry, &record, &world).await;
         return Ok(Exit::Choice);
     };
     let progress = Progress::of_ticket(&ticket, record.plan.steps.len());
@@ -117,7 +116,7 @@ pub async fn run(
         return Err(Failure::new(Exit::Choice, format!("not rolled back: {need}"), hint));
     }
     let admitted = admit_takeover(&session, &ticket, request, how).await?;
-    apply::follow(&session, admitted, how, None, json).await
+    apply::follow(&session, admitted, how, None).await
 }
 
 /// Checks that this process may take over an unfinished change, for example that the cluster is not read-only. Tells
@@ -160,9 +159,9 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
 
 /// Prints the ways to resume a change, each with the images that would result. For a held canary, first prints how the
 /// new tasks are doing.
-async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
+async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World) {
     let (out, ticket) = (&session.out, &entry.ticket);
-    if !json
+    if !session.out.is_json
         && let Some(step) = ticket.held_unit().and_then(|at| record.plan.steps.get(at))
         && let Some(query) = step.comparison_query()
         && let Some(service) = world.services.get(&query.service)
@@ -186,7 +185,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         (Flag::Keep, OperatorCommand::KeepAsIs),
     ]
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
-    if json {
+    if session.out.is_json {
         let choices = choices.map(|(option, effect)| ResumeChoiceEntry { option: option.to_string(), effect }).into();
         let plan = without_spec_hashes(plan);
         return out.json(&ResumeOffer { change: &ticket.change, outcome: "not-started", plan, choices });

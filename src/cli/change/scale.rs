@@ -20,7 +20,7 @@ pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
     let goal = goal(&world, &args.replicas)?;
     let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };
     let planned = PlanWithInput::up(&session, &mut world, goal, &ways).await?;
-    apply::show_or_apply(&session, planned, &args.apply, args.dry_run, args.out.as_deref(), args.json).await
+    apply::show_or_apply(&session, planned, &args.apply, args.dry_run, args.out.as_deref()).await
 }
 
 /// Builds the goal from arguments such as `web_api=5` or `web_api=+1`. All services must belong to the same group.

@@ -57,7 +57,7 @@ async fn pin(session: &Session, world: &mut World, args: &ServiceArgs, image: &s
     let how = &args.how;
     let drawn = plan::of_pins(session, world, &args.service, &PinArgs::of_image(image.to_owned()), &how.plan).await?;
     let (differs, needs_decision) = (!drawn.draft.plan.has_nothing_to_do(), drawn.needs_decision(&how.apply));
-    Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await? {
+    Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, how.out.as_deref()).await? {
         Exit::Done if args.exit_code && needs_decision => Exit::Choice,
         Exit::Done if args.exit_code && differs => Exit::Differs,
         exit => exit,

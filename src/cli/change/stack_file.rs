@@ -69,7 +69,7 @@ pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
 }
 
 /// Writes the images from pins and rollbacks into a stack file. Exits with 1 if some images must be set by hand.
-pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+pub async fn write(cli: &CliContext, name: &str, file: &Path) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
@@ -103,7 +103,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     if is_filter {
         out.bytes(&encoding.encode(&written.text));
     }
-    if json && !is_filter {
+    if session.out.is_json && !is_filter {
         out.json(&written);
     } else {
         for line in &written.changed {
@@ -154,7 +154,6 @@ pub async fn check(
     files: &[PathBuf],
     env_files: &[PathBuf],
     allow: &[Code],
-    json: bool,
 ) -> Result<Exit, Failure> {
     let variables =
         StackInput::variables(env_files, &variables()).map_err(|why| usage(why, "fix the error, and check again"))?;
@@ -217,5 +216,5 @@ pub async fn check(
     let trust = session.config.settings.trust.iter().map(|rule| TrustCoverage::of(rule, &images)).collect();
     let checked = CheckReport { what: counted(images.len(), "image"), trust };
     warn_of_idle_rules(&session, &world, images);
-    Ok(report(&session.out, &group, &checked, found, allow, json))
+    Ok(report(&session.out, &group, &checked, found, allow))
 }

@@ -49,7 +49,7 @@ pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> 
             all.push(found);
         }
     }
-    if asked.json {
+    if cli.out.is_json {
         cli.out.json(&WhereOutput { subject: subject.to_string(), clusters: all.iter().map(to_wire).collect() });
     } else {
         text(&cli.out, subject, &all);

@@ -64,7 +64,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
         to_read.push(about);
     }
     for about in to_read {
-        if !asked.json {
+        if !session.out.is_json {
             let on = about.platform.as_ref().map_or_default(|platform| format!(" for {platform}"));
             session.out.remark(&format!("reading {} of layers{on} …", size(about.size())));
         }
@@ -75,7 +75,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     let files = view.shown().ok().and_then(|about| view.files.get(&about.manifest));
     let output = view.wire(asked.files);
     match &output {
-        Ok(wire) if asked.json => session.out.json(wire),
+        Ok(wire) if session.out.is_json => session.out.json(wire),
         Ok(_) => {
             let mut all = view.sections(now, offset());
             // The files belong to the last section.
@@ -86,7 +86,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
             session.out.sections(&all);
         }
         // Partial information, such as the digest or the platforms, is still useful to a person.
-        Err(_) if !asked.json && view.named().is_ok() => session.out.sections(&view.sections(now, offset())),
+        Err(_) if !session.out.is_json && view.named().is_ok() => session.out.sections(&view.sections(now, offset())),
         Err(_) => {}
     }
     if let Err(lack) = output {

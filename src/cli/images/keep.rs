@@ -25,7 +25,7 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let only = only.as_ref().map(|(group, scope)| (group, scope));
     let KeepList { images: all, gaps } = Box::pin(list(&session, &mut world, only, asked.details)).await?;
-    if asked.json {
+    if session.out.is_json {
         let images = all.iter().map(|(image, need)| KeptImage { image, need }).collect();
         session.out.json(&KeepOutput { images, is_complete: gaps.is_empty() });
     } else {

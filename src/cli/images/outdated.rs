@@ -85,7 +85,7 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let reach = if asked.details { DateReach::All } else { DateReach::Usual };
     let rows =
         survey(&session, &mut world, only, reach, |row| asked.details.then(|| row.offers.iter().collect())).await?;
-    if asked.json {
+    if session.out.is_json {
         let services =
             rows.iter().map(|row| OutdatedEntry::new(row, world.services.get(&row.service).map(GroupKey::of)));
         session.out.json(&OutdatedOutput { cluster: &session.name, services: services.collect() });

@@ -79,7 +79,7 @@ pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
         let nameless = unused.filter(|image| image.names.is_empty()).map(|image| image.id.clone()).collect();
         nodes.push(PrunedNode { node: node.hostname.clone(), unreached, images: images.collect(), nameless });
     }
-    if !asked.json {
+    if !session.out.is_json {
         print_plan(session, &nodes);
     }
 
@@ -93,11 +93,11 @@ pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
                 has_failed |= !old.is_removed;
             }
         }
-        if !asked.json {
+        if !session.out.is_json {
             print_result(session, &nodes);
         }
     }
-    if asked.json {
+    if session.out.is_json {
         session.out.json(&PruneOutput { cluster: &session.name, nodes: &nodes });
     }
     Ok(if has_failed { Exit::Trouble } else { Exit::Done })

@@ -48,7 +48,7 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     cluster.look_up(&mut facts, |facts| commits.queries(reach, facts)).await;
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
-    if asked.json {
+    if session.out.is_json {
         let tags = all.iter().map(|entry| TagEntry {
             tag: &entry.tag,
             created: entry.created(),

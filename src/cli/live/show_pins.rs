@@ -56,7 +56,7 @@ struct ShownService {
 }
 
 /// Prints the pins of one group, or of every group that has pins.
-pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, group: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (groups, scope): (Vec<GroupKey>, Scope) = match group {
@@ -109,7 +109,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
         all.push(PinsReport { group: key, document: text, pins, services });
     }
     match group {
-        _ if !json => text(&session, &all),
+        _ if !session.out.is_json => text(&session, &all),
         Some(_) => all.iter().for_each(|shown| session.out.json(shown)),
         None => session.out.json(&all),
     }
@@ -125,7 +125,7 @@ struct PermanentFixReport {
 
 /// Runs `pins --permanent`: prints the edits that would make a group's pins and rollbacks permanent. Notes go to
 /// stderr.
-pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
+pub async fn permanent(cli: &CliContext, group: &str) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
@@ -141,7 +141,7 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
         notes: vec![format!("{group} has no pins, so there is nothing to make permanent")],
     };
     let fix = export::of_scope((&group, &scope), &doc, &world, &facts).unwrap_or_else(nothing);
-    if json {
+    if session.out.is_json {
         session.out.json(&PermanentFixReport { group, fix });
         return Ok(Exit::Done);
     }

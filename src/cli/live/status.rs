@@ -29,13 +29,13 @@ pub enum View {
 
 /// Prints the cluster's nodes and services. Exits with 1 if a service needs attention, or the swarm cannot accept
 /// changes.
-pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
     let target = group.map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let only = target.as_ref().map(|(group, scope)| (group, scope));
     // The text of `node ls` has nothing on databases.
-    if json || matches!(view, View::Services) {
+    if session.out.is_json || matches!(view, View::Services) {
         let is_chosen = |query: &DatabaseQuery| only.is_none_or(|(group, _)| *group == query.group);
         databases::read(&session, &mut world, is_chosen, if asks { Effort::Ask } else { Effort::Watch }).await?;
     }
@@ -49,7 +49,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
         clock_ahead_seconds: large_clock_lead(&session, node),
     });
     let overview = Overview::new(&input, only, nodes.collect());
-    if json {
+    if session.out.is_json {
         session.out.json(&status_json::of(&session.name, &input, &overview, has_lost_key));
     } else {
         print(&session.out, &input, &overview, view, has_lost_key);

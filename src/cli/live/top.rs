@@ -24,7 +24,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     let node = node.and_then(|id| world.nodes.get(&id));
     let mut list = UsageList::of(&world, services, node, session.config.settings.node_host.is_some());
     list.sort(args.sort.into());
-    if args.json {
+    if session.out.is_json {
         session.out.json(&list);
         return Ok(Exit::Done);
     }

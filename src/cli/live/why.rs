@@ -17,7 +17,7 @@ use crate::cli::{Exit, Failure};
 use crate::out::Stream;
 
 /// Prints the answer, and exits with 1 if something is wrong.
-pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, target: &str, all_nodes: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
     session.cluster.check_owners(&mut world).await;
@@ -25,12 +25,12 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         Ok((group, scope)) => {
             let subject = Subject::new(&world, group, &scope);
             let facts = read_services(&session, &mut world, &subject, all_nodes).await?;
-            print_services(&session, &session.input(&world, &facts), &subject, json)
+            print_services(&session, &session.input(&world, &facts), &subject)
         }
         Err(unknown) => {
             let id = selector::node(&world, target).map_err(|_| unknown)?;
             let facts = read_node(&session, &mut world, &id, all_nodes).await?;
-            print_node(&session, &session.input(&world, &facts), &id, json)
+            print_node(&session, &session.input(&world, &facts), &id)
         }
     };
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
@@ -56,9 +56,9 @@ async fn read_services(
     Ok(facts)
 }
 
-fn print_services(session: &Session, input: &Input<'_>, subject: &Subject, json: bool) -> bool {
+fn print_services(session: &Session, input: &Input<'_>, subject: &Subject) -> bool {
     let (answer, medium) = (Answer::new(input, subject), session.out.medium(Stream::Output));
-    if json {
+    if session.out.is_json {
         session.out.json(&why_json::of_services(input, &answer));
     } else {
         let is_ascii = medium.is_ascii || input.settings.ascii;
@@ -77,10 +77,10 @@ async fn read_node(session: &Session, world: &mut World, id: &NodeId, all_nodes:
     Ok(facts)
 }
 
-fn print_node(session: &Session, input: &Input<'_>, id: &NodeId, json: bool) -> bool {
+fn print_node(session: &Session, input: &Input<'_>, id: &NodeId) -> bool {
     let report = node_report(input.world, id, Time(i64::MIN), input.now);
     let Some((node, report)) = input.world.nodes.get(id).zip(report) else { return false };
-    if json {
+    if session.out.is_json {
         session.out.json(&why_json::of_node(input, node, &report));
     } else {
         let mut doc = Doc::default();

@@ -41,20 +41,20 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
         let unwatched = session.cluster.record_watching(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
-    let mut printer = EventPrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
+    let mut printer = EventPrinter { out: session.out.clone(), only, since, ..Default::default() };
     printer.print(&world, |entry| until.is_none() || entry.at() <= until);
     remark_on_dropped(&session, &world, printer.only.as_ref().map(|(group, scope)| (group, scope)), since);
     if args.follow && !printer.is_closed {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }
-    if printer.printed.is_empty() && !args.json {
+    if printer.printed.is_empty() && !session.out.is_json {
         session.out.say("no events were recorded on this machine or in the journal");
     }
     Ok(Exit::Done)
 }
 
 /// Runs `pinnace record --follow`: records the cluster without a console, and prints new events until a signal arrives.
-pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub async fn record_all(cli: &CliContext) -> Result<Exit, Failure> {
     let session = guarded(Session::open(cli)?).await;
     if session.own_guard().read_only().is_some()
         && let Err(refusal) = admit_journal_write(&session, None).await
@@ -62,7 +62,7 @@ pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
         return Ok(refusal.report(&session.out));
     }
     let since = Some(session.cluster.docker.clock().now());
-    let printer = EventPrinter { out: session.out.clone(), json, since, ..Default::default() };
+    let printer = EventPrinter { out: session.out.clone(), since, ..Default::default() };
     // Keep recording after the pipe has been closed, because the recording is still useful.
     follow(session, printer, |printer| !printer.out.has_failed()).await
 }
@@ -109,7 +109,6 @@ async fn follow(
 #[derive(Default)]
 struct EventPrinter {
     out: Printer,
-    json: bool,
     /// The group, member or service whose events are printed. `None` prints all events.
     only: Option<(GroupKey, Scope)>,
     since: Option<Time>,
@@ -135,7 +134,7 @@ impl EventPrinter {
             if !self.printed.insert(line.clone()) {
                 continue;
             }
-            let is_printed = if self.json {
+            let is_printed = if self.out.is_json {
                 self.out.json_line(event.at, &event)
             } else {
                 let lead = Tone::Quiet.of(format!("{when:<19}  "));

@@ -17,16 +17,17 @@ use pinnace_core::world::{Observation, World, selector};
 use pinnace_pages::history;
 
 use super::record;
-use super::rollback_candidates::Candidates;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
+use pinnace_core::history::queries;
+use pinnace_pages::history::candidates::{self, Candidates};
 use pinnace_pages::history::{change, unit};
 
 /// The maximum number of warnings about the local log. A damaged file could otherwise produce one warning per line.
 const WARNINGS: usize = 5;
 
 /// Prints the history of a group, of a service, or of the whole cluster.
-pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, what: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
@@ -46,10 +47,18 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         Some((group, Scope::Group)) if group.kind == GroupKind::Service => Some((group, &group.name)),
         _ => None,
     };
-    let candidates = match service {
-        Some((group, name)) => Candidates::read(&session, &mut world, group, name).await?,
-        None => Candidates::default(),
-    };
+    let live = service.and_then(|(_, name)| world.service_named(name)).cloned();
+    let mut facts = session.facts();
+    if let Some(live) = &live {
+        let unread = queries(&world, &GroupKey::of(live), live, &facts);
+        session.cluster.learn(&mut world, &mut facts, |_, _| unread.clone()).await?;
+        for most in candidates::LOOKED_UP {
+            let lookups = |facts: &Facts| candidates::lookups(&session.input(&world, facts), live, most);
+            session.cluster.look_up(&mut facts, lookups).await;
+        }
+    }
+    let input = session.input(&world, &facts);
+    let candidates = live.map(|live| Candidates::of(&input, &live));
     let here = local_changes(&session, &world, only.as_ref()).await;
     let entries = history_entries(&world, scope);
     let events = entries.iter().filter_map(|entry| match entry {
@@ -63,16 +72,17 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         events: events.collect(),
         local_only: here,
         external,
-        candidates: candidates.images(),
-        revisions: candidates.revisions(),
+        candidates: candidates.as_ref().map_or_default(Candidates::images),
+        revisions: candidates.as_ref().map_or_default(Candidates::revisions),
     };
-    if json {
+    if session.out.is_json {
         session.out.json(&view);
     } else {
-        let facts = Facts::default();
-        let mut document =
-            history::build(&session.input(&world, &facts), &entries, &view, service.map(|(_, name)| name.as_str()));
-        candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
+        let name = service.map(|(_, name)| name.as_str());
+        let mut document = history::build(&input, &entries, &view, name);
+        if let Some((candidates, name)) = candidates.zip(name) {
+            candidates.add(&mut document, name);
+        }
         session.out.print(&document);
         if let Some(refresh) = view.unfinished_refresh {
             session.out.warn(&refresh.describe(now), &UnfinishedRefresh::hint());

@@ -12,14 +12,14 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
 /// Lists the faulty journal entries. Exits with 1 if there are any.
-pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub async fn check(cli: &CliContext) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let (place, faults) = faults(&session, &session.cluster.journal.audited().await?).await?;
     let mut entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
     entries.extend(session.cluster.journal.left_jobs().await?.iter().map(|job| left_job(job, false)));
     let is_sound = entries.is_empty();
     let can_repair = entries.iter().any(|entry| entry.repair != "keep");
-    show(&session, &place, entries, json);
+    show(&session, &place, entries);
     if can_repair {
         session.out.hint(&(Command::ShowJournalRepair + " previews the repair"));
     }
@@ -27,7 +27,7 @@ pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
 }
 
 /// Repairs the faulty journal entries. Without `yes`, only shows what would be done.
-pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut stored = session.cluster.journal.audited().await?;
     let vanished = removable_groups(&session, &stored).await.unwrap_or_else(|failure| {
@@ -64,7 +64,7 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
             if yes && failed.is_none() {
                 failed = session.cluster.journal.repair(config).await.err();
             }
-            if json {
+            if session.out.is_json {
                 entries.push(entry(config, yes && failed.is_none()));
             }
         }
@@ -75,8 +75,8 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
             configs.len()
         ));
     }
-    show(&session, &place, entries, json);
-    if !json {
+    show(&session, &place, entries);
+    if !session.out.is_json {
         for line in summaries {
             session.out.say(&line);
         }
@@ -145,9 +145,9 @@ fn left_job(name: &str, is_repaired: bool) -> JournalFaultEntry {
     }
 }
 
-fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>, json: bool) {
+fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>) {
     let out = &session.out;
-    if json {
+    if session.out.is_json {
         out.json(&JournalFaultReport { faults });
         return;
     }

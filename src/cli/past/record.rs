@@ -18,7 +18,7 @@ use crate::cli::{Exit, Failure, releases};
 
 /// Runs `pinnace record`, for one group or for all groups. Adds each stable service's image to the history, unless it
 /// is already there.
-pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     session.warn_of_the_journal();
     let mut world = session.world().await?;
@@ -74,7 +74,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         // The deploys are already recorded, so a failure to prune the journal is not an error.
         let _ = session.cluster.journal.prune().await;
     }
-    if json {
+    if session.out.is_json {
         report.unstable.append(&mut unprobed);
         let kept = released.iter().map(|(group, kept)| KeptReleaseEntry::new(group, kept));
         report.releases = stores_releases.then(|| kept.collect());

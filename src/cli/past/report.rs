@@ -52,12 +52,12 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         charts.chain(deploy_queries(world, only, period)).collect()
     };
     session.cluster.learn(&mut world, &mut Facts::default(), wants).await?;
-    let invocation = if args.json { &session.out.invocation.for_json() } else { &*session.out.invocation };
+    let invocation = if session.out.is_json { &session.out.invocation.for_json() } else { &*session.out.invocation };
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, invocation);
     if args.logs {
         report.logs = logs(&session, &mut world, only, period).await?;
     }
-    if args.json {
+    if session.out.is_json {
         session.out.json(&report);
     } else {
         for line in report.markdown(offset()).trim_end().lines() {

@@ -12,7 +12,7 @@ use super::{tell_loss, warn_of_loss};
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
-pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub(super) async fn run(session: &Session, world: &World, name: Option<&str>) -> Result<Exit, Failure> {
     let docker = &session.cluster.docker;
     let mut output = ReleasesOutput { enabled: world.keeps_releases(), ..ReleasesOutput::default() };
     if let Some(name) = name {
@@ -26,7 +26,7 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
     if output.enabled {
         warn_of_loss(session, None).await;
     }
-    if json {
+    if session.out.is_json {
         session.out.json(&output);
         return Ok(Exit::Done);
     }

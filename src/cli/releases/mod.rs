@@ -33,14 +33,14 @@ pub async fn run(cli: &CliContext, args: &ReleasesArgs) -> Result<Exit, Failure>
     let session = Session::open(cli)?;
     let world = session.world().await?;
     match &args.verb {
-        None => list::run(&session, &world, args.group.as_deref(), args.json).await,
+        None => list::run(&session, &world, args.group.as_deref()).await,
         Some(ReleasesVerb::Enable { keep, ack_cluster }) => {
-            Box::pin(switch::enable(&session, keep.map(usize::from), ack_cluster.as_deref(), args.json)).await
+            Box::pin(switch::enable(&session, keep.map(usize::from), ack_cluster.as_deref())).await
         }
-        Some(ReleasesVerb::Disable(removal)) => switch::disable(&session, &world, removal, args.json).await,
+        Some(ReleasesVerb::Disable(removal)) => switch::disable(&session, &world, removal).await,
         Some(ReleasesVerb::Drop { group, numbers, removal }) => {
             let (group, _) = target(&session, &world, group).await?;
-            switch::remove(&session, &group, numbers, removal, args.json).await
+            switch::remove(&session, &group, numbers, removal).await
         }
     }
 }

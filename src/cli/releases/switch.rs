@@ -18,12 +18,7 @@ pub fn enable_hint() -> Hint {
     Command::EnableReleases + " turns them on"
 }
 
-pub(super) async fn enable(
-    session: &Session,
-    keep: Option<usize>,
-    cluster: Option<&str>,
-    json: bool,
-) -> Result<Exit, Failure> {
+pub(super) async fn enable(session: &Session, keep: Option<usize>, cluster: Option<&str>) -> Result<Exit, Failure> {
     admit_journal_write(session, cluster).await?;
     super::warn_of_loss(session, None).await;
     let keep = session.cluster.docker.enable_releases(keep).await.map_err(|error| match error {
@@ -52,19 +47,19 @@ pub(super) async fn enable(
             .to_owned(),
     ];
     for line in &terms {
-        if json { session.out.remark(line) } else { session.out.say(line) }
+        if session.out.is_json { session.out.remark(line) } else { session.out.say(line) }
     }
     let world = session.world().await?;
     let mut kept = Vec::new();
     let mut waiting = Vec::new();
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
-            Some(release) if json => kept.push(KeptReleaseEntry::new(group, &release)),
+            Some(release) if session.out.is_json => kept.push(KeptReleaseEntry::new(group, &release)),
             Some(release) => session.out.success(&clean(&format!("{group}: {release}"))),
             None => waiting.push(group.to_string()),
         }
     }
-    if json {
+    if session.out.is_json {
         session.out.json(&ReleasesEnabled { enabled: true, keep, releases: kept, not_stored: waiting });
     } else if !waiting.is_empty() {
         let names = clean(&join_names(&waiting, 10));
@@ -76,12 +71,7 @@ pub(super) async fn enable(
     Ok(Exit::Done)
 }
 
-pub(super) async fn disable(
-    session: &Session,
-    world: &World,
-    removal: &RemovalArgs,
-    json: bool,
-) -> Result<Exit, Failure> {
+pub(super) async fn disable(session: &Session, world: &World, removal: &RemovalArgs) -> Result<Exit, Failure> {
     let docker = &session.cluster.docker;
     admit_journal_write(session, removal.ack_cluster.as_deref()).await?;
     let count = docker.release_configs().await?.len();
@@ -89,7 +79,7 @@ pub(super) async fn disable(
         acknowledge(removal, &format!("the encryption key and {}", counted(count, "release")))?;
     }
     let removed = docker.disable_releases().await?;
-    if json {
+    if session.out.is_json {
         session.out.json(&ReleasesRemoved { enabled: Some(false), removed });
     } else {
         session.out.success(&format!("releases are disabled; {} removed", counted(removed, "release")));
@@ -102,7 +92,6 @@ pub(super) async fn remove(
     group: &GroupKey,
     numbers: &[u64],
     removal: &RemovalArgs,
-    json: bool,
 ) -> Result<Exit, Failure> {
     let docker = &session.cluster.docker;
     let releases = docker.releases(group).await?;
@@ -122,7 +111,7 @@ pub(super) async fn remove(
     for &number in &numbers {
         docker.drop_release(group, number).await?;
     }
-    if json {
+    if session.out.is_json {
         session.out.json(&ReleasesRemoved { enabled: None, removed: numbers.len() });
     } else {
         session.out.success(&format!("{what} removed"));

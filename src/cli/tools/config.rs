@@ -20,7 +20,7 @@ fn no_home() -> Failure {
     usage("cannot find the configuration folder: HOME is not set", "set HOME, or specify a file with `--config`")
 }
 
-pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn init(cli: &CliContext) -> Result<Exit, Failure> {
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let shown = file.display();
     if cli.common.read_only {
@@ -40,7 +40,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     }
     let mut made = std::fs::File::create_new(&file).map_err(cannot)?;
     made.write_all(CONFIG_TEMPLATE.as_bytes()).map_err(cannot)?;
-    if json {
+    if cli.out.is_json {
         cli.out.json(&ConfigInitOutput { configuration: shown.to_string() });
     } else {
         cli.out.success(&format!("wrote {shown}: all settings are explained and commented out"));
@@ -48,7 +48,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn check(cli: &CliContext) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let endpoint = |cluster: &ClusterSettings| {
@@ -67,7 +67,7 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     }
     let mistakes = warnings.len() + unusable.len();
     let exit = if mistakes == 0 { Exit::Done } else { Exit::Trouble };
-    if json {
+    if cli.out.is_json {
         let others = unusable.iter().map(|(message, hint)| ConfigMistake::Unusable { message, hint });
         let all: Vec<_> = warnings.iter().map(ConfigMistake::InFile).chain(others).collect();
         let (file, read_only) =
@@ -106,10 +106,10 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-pub fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn path(cli: &CliContext) -> Result<Exit, Failure> {
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let folder = config_folder().ok_or_else(no_home)?;
-    if json {
+    if cli.out.is_json {
         let [keymaps, themes, contracts] =
             ["keymaps", "themes", "contracts"].map(|kind| folder.join(kind).display().to_string());
         let (file, state) = (file.display().to_string(), state_folder().map(|state| state.display().to_string()));
@@ -139,7 +139,7 @@ struct KeyOutput {
 }
 
 /// Prints the key bindings of the named keymap, or of the configured keymap if `name` is `None`.
-pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub fn keys(cli: &CliContext, name: Option<&str>) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     cli.warn_of_mistakes(&(config.clone(), warnings).into());
     let keymap = if let Some(name) = name {
@@ -157,7 +157,7 @@ pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Fa
         contexts: row.contexts.iter().map(|context| context.name()).collect(),
         help: row.action.help(),
     });
-    if json {
+    if cli.out.is_json {
         cli.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }

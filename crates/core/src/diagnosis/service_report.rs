@@ -1,13 +1,8 @@
 //! Combines everything that is known about one service's problems: the diagnosis, the attribution of blame, and the
 //! concerns. [`queries`] lists what still has to be read for a report.
 //!
-//! The console's rows and pages, the commands (including `report`) and the planner all show a [`ServiceReport`], so
+//! The pages, the console's rows, `report` and the planner all start from a [`ServiceReport`], so
 //! they cannot disagree. `report::incidents` sorts the reports of several services by cause.
-//!
-//! A next step holds a `Command` (see `text::command`), and a `Hint` is a sentence that contains such commands.
-//! Command-line output goes through `Printer`, which adds the cluster that the user named. The console shows the key
-//! for a command if there is one (`widgets/hint.rs` in the tui crate), and otherwise the command itself. A stored hint
-//! is plain text.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,8 @@
-//! Decides what users are shown of a plan. The CLI commands and the console only lay out the resulting
-//! [`PlanDocument`].
+//! Selects and shortens what a plan's page shows: its notes and findings, and the main difference of each step.
 //!
-//! The brief view is a selection from the full view, and keeps every risk. Start at [`Plan::document`].
+//! The brief view is a selection from the full view, and keeps every risk.
 
-use super::{ChangeRow, ForecastLine, ImageStep, NodeAction, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
+use super::{ChangeRow, ImageStep, NodeAction, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::steps::impact::Impact;
 use crate::reference::{ImageRef, apart, short, without_digest};
@@ -44,27 +43,6 @@ pub enum Detail {
     Full,
 }
 
-pub struct PlanDocument<'a> {
-    /// The preparations before the first step, such as pulling images, one per line.
-    pub opening: Vec<String>,
-    pub steps: Vec<StepEntry<'a>>,
-    pub findings: Vec<&'a Finding>,
-    /// The notes of rank `Risk` or `Info` from all steps, without duplicates. Risks come first.
-    pub notes: Vec<PlanNote>,
-}
-
-pub struct StepEntry<'a> {
-    pub step: &'a Step,
-    /// Lines to show before the step: its gates, and its control plane request unless the previous step shares that
-    /// request.
-    pub prelude: Vec<String>,
-    /// The step's main change; `None` if the step creates or removes something.
-    pub difference: Option<Difference>,
-    /// The fields that a deploy or a hotfix changes besides the image.
-    pub changes: Vec<ChangeRow>,
-    pub forecast: Vec<ForecastLine>,
-}
-
 /// The main thing that a step changes: an image, a number of replicas, or a node's setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
@@ -84,25 +62,8 @@ pub struct PlanNote {
 }
 
 impl Plan {
-    pub fn document(&self, detail: Detail, naming: Naming) -> PlanDocument<'_> {
-        let findings = match detail {
-            Detail::Brief => self.decisive_findings().collect(),
-            Detail::Full => self.findings.iter().collect(),
-        };
-        let mut steps = Vec::new();
-        for (at, step) in self.steps.iter().enumerate() {
-            steps.push(StepEntry {
-                step,
-                prelude: step.prelude(self.steps[..at].last()),
-                difference: step.difference(),
-                changes: other_changes(step),
-                forecast: step.forecast_lines(),
-            });
-        }
-        PlanDocument { opening: self.opening(), steps, findings, notes: self.shared_notes(detail, naming) }
-    }
-
-    fn shared_notes(&self, detail: Detail, naming: Naming) -> Vec<PlanNote> {
+    /// Returns the notes of rank `Risk` or `Info` from all steps, without duplicates. Risks come first.
+    pub fn shared_notes(&self, detail: Detail, naming: Naming) -> Vec<PlanNote> {
         let mut all = Vec::new();
         for (_, step) in self.active() {
             let shown = step.notes.iter().filter(|note| note.rank <= Rank::Info);

@@ -33,7 +33,7 @@ mod stored;
 mod summary;
 mod title;
 
-pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry, other_changes};
+pub use document::{Detail, Difference, PlanNote, other_changes};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;

@@ -215,10 +215,9 @@ impl Plan {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
     }
 
-    /// Describes what happens before the step with index `at`, such as preparations and checks, with one line for each.
+    /// Describes what happens before the step with index `at`, such as its checks, with one line for each.
     pub fn prelude(&self, at: usize) -> Vec<String> {
-        let own = self.steps.get(at).map_or_default(|step| step.prelude(self.steps[..at].last()));
-        [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
+        self.steps[at].prelude(self.steps[..at].last())
     }
 
     pub(crate) fn finds(&self, code: Code, service: &str) -> bool {

@@ -23,12 +23,8 @@ pub struct PlanOptions {
     /// order.
     pub order: Vec<ServiceId>,
     /// The codes of the errors that the operator overrides. Only errors based on a guess can be overridden.
-    ///
-    /// Not serialized if empty, so that the checksums of plans saved by earlier versions stay valid.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
-    /// The options for a rollback. Not serialized unless an option is set, so that the checksums of plans saved by
-    /// earlier versions stay valid.
     #[serde(skip_serializing_if = "RollbackOptions::is_default")]
     pub rollback: RollbackOptions,
     /// Whether pinnace or the control plane updates a pgEdge database; `None` uses the settings.

@@ -13,7 +13,7 @@ const NAMED: usize = 6;
 
 impl Plan {
     /// Describes the preparations before the first step, such as pulling images, one per line.
-    pub(super) fn opening(&self) -> Vec<String> {
+    pub fn opening(&self) -> Vec<String> {
         let pulls = self.image_updates().filter_map(|placed| placed.step.pull());
         let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
         // If the plan has no steps, its title already mentions the hold.

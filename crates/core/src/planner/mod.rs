@@ -338,7 +338,7 @@ mod tests {
 
     fn record_of(plan: &Plan) -> ChangeRecord {
         let change = "01890f3e-7b6c-7cc2-98c4-dc0c0c07398f".to_owned();
-        ChangeRecord { v: 1, change: change.into(), plan: plan.clone(), extra: serde_json::Map::new() }
+        ChangeRecord { v: plan.v, change: change.into(), plan: plan.clone(), extra: serde_json::Map::new() }
     }
 
     #[test]

@@ -151,9 +151,4 @@ impl ServiceUsageRow {
     pub fn gauges(&self, usage: TaskUsage) -> [Gauge; 2] {
         [usage.cpu(self.limit_nano_cpus), usage.memory(self.limit_memory_bytes)]
     }
-
-    /// Describes how many of the service's tasks were measured, such as `1 of 3`.
-    pub fn measured(&self) -> String {
-        format!("{} of {}", self.tasks.iter().filter(|task| task.usage.is_some()).count(), self.tasks.len())
-    }
 }

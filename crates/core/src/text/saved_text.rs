@@ -132,7 +132,8 @@ mod tests {
                 let text = format!("{mark}{}", clean.replace('\n', ends));
                 let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<_>>();
                 for bytes in [text.clone().into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
-                    assert_eq!(decode(bytes).as_deref(), Ok(clean), "{text:?}");
+                    let is_known = !mark.is_empty() || bytes == text.as_bytes();
+                    assert_eq!(decode(bytes).ok().as_deref(), is_known.then_some(clean), "{text:?}");
                 }
             }
         }
@@ -142,7 +143,8 @@ mod tests {
     fn other_bytes_are_refused_with_their_line() {
         let refused = |bytes: &[u8]| decode(bytes.to_vec()).unwrap_err();
         assert_eq!(refused(b"a\n# gr\xfcn\n"), "line 2 is not valid UTF-8: save the file as UTF-8");
-        assert_eq!(refused(b"\xff\xfea\0\n\0b"), "line 2 is not valid UTF-16: save the file as UTF-8");
-        assert_eq!(refused(b"\xff\xfe\0\0a\0\0\0"), "the file is UTF-32: save it as UTF-8");
+        for bytes in [&b"\xff\xfea\0\n\0b"[..], b"\xff\xfe\0\0a\0\0\0", b"a\0b\0"] {
+            assert_eq!(refused(bytes), "the file has an unsupported encoding: save it as UTF-8");
+        }
     }
 }

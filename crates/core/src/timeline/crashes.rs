@@ -117,7 +117,7 @@ impl CrashSeries {
 
     /// Describes the number of crashes in the last hour, such as `at least 41 in the last hour`. Returns `None` if that
     /// would only repeat the series' own count.
-    fn describe_hour(&self) -> Option<String> {
+    pub fn describe_hour(&self) -> Option<String> {
         let CrashCount { count, is_complete } = self.last_hour;
         let adds = count > self.count || (!is_complete && self.count > 1);
         adds.then(|| format!("{}{count} in the last hour", if is_complete { "" } else { "at least " }))

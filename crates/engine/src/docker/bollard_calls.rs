@@ -7,6 +7,9 @@
 
 use std::collections::BTreeSet;
 
+use bollard::Docker as Client;
+use bollard::models::ImageSummary;
+use bollard::query_parameters::TagImageOptions;
 use bollard::query_parameters::{ListContainersOptions, ListImagesOptions, RemoveImageOptions};
 use bollard::{BollardRequest, ClientVersion};
 use http::Request;
@@ -51,13 +54,8 @@ pub struct Distribution {
 
 impl Docker {
     pub async fn version(&self) -> Result<EngineVersion, DockerError> {
-        let what = "reading the Docker version";
-        let response = self
-            .at_own_api(|api| async move {
-                let client = self.bollard(what, &api, READ, None)?;
-                limited(what, READ, client.version()).await
-            })
-            .await?;
+        let call = |client: Client| async move { client.version().await };
+        let response = self.call("reading the Docker version", READ, None, call).await?;
         let word = |text: Option<String>| text.map_or_default(|text| clean(&text));
         Ok(EngineVersion {
             engine: word(response.version),
@@ -81,14 +79,9 @@ impl Docker {
         if let Err(error) = ImageRef::parse(reference) {
             return Err(DockerError::Http { what, status: 400, message: error.to_string() });
         }
-        let what = &what;
         let _turn = self.http().long_turn(LongRequest::Slow).await;
-        let response = self
-            .at_own_api(|api| async move {
-                let client = self.bollard(what, &api, LOOKUP, auth)?;
-                limited(what, LOOKUP, client.inspect_registry_image(reference, None)).await
-            })
-            .await?;
+        let call = |client: Client| async move { client.inspect_registry_image(reference, None).await };
+        let response = self.call(&what, LOOKUP, auth, call).await?;
         let digest = response.descriptor.digest.as_deref().and_then(Digest::parse);
         let platforms: Vec<_> = response
             .platforms
@@ -99,24 +92,19 @@ impl Docker {
             .filter(|platform| !platform.is_unknown())
             .collect();
         Ok(Distribution {
-            digest: digest.ok_or_else(|| DockerError::bad(what, "the digest is missing"))?,
+            digest: digest.ok_or_else(|| DockerError::bad(&what, "the digest is missing"))?,
             platforms: Some(platforms).filter(|platforms| !platforms.is_empty()),
         })
     }
 
     /// Lists the images on the connected node, with their unshared size and whether a container uses them.
     pub async fn node_images(&self) -> Result<Vec<NodeImage>, DockerError> {
-        let what = "reading the images";
-        let read = self.at_own_api(|api| async move {
-            let client = self.bollard(what, &api, IMAGE_STORE, None)?;
-            let with_sizes = ListImagesOptions { shared_size: true, ..ListImagesOptions::default() };
-            let images = limited(what, IMAGE_STORE, client.list_images(Some(with_sizes))).await?;
-            // Read the containers last, so that a container created between the two requests still marks its image as
-            // used.
-            let all = ListContainersOptions { all: true, ..ListContainersOptions::default() };
-            Ok((images, limited(what, IMAGE_STORE, client.list_containers(Some(all))).await?))
-        });
-        let (images, containers) = Box::pin(read).await?;
+        let with_sizes = ListImagesOptions { shared_size: true, ..ListImagesOptions::default() };
+        let images = self.images(with_sizes).await?;
+        // Read the containers last, so that a container created between the two requests still marks its image as used.
+        let all = || ListContainersOptions { all: true, ..ListContainersOptions::default() };
+        let call = |client: Client| async move { client.list_containers(Some(all())).await };
+        let containers = self.call("reading the images", IMAGE_STORE, None, call).await?;
         let used: BTreeSet<String> = containers.into_iter().filter_map(|container| container.image_id).collect();
         let images = images.into_iter().map(|image| {
             let names = image.repo_tags.iter().chain(&image.repo_digests).filter(|name| !name.starts_with("<none>"));
@@ -134,29 +122,55 @@ impl Docker {
 
     /// Removes an image without forcing, so the engine refuses if a container has started to use the image.
     pub async fn remove_image(&self, image: &NodeImage) -> Result<(), DockerError> {
-        let what = "removing an image";
-        self.may_write(what)?;
-        let remove = |name| {
-            self.at_own_api(move |api| async move {
-                let client = self.bollard(what, &api, IMAGE_STORE, None)?;
-                limited(what, IMAGE_STORE, client.remove_image(name, None::<RemoveImageOptions>, None)).await
-            })
-        };
         // Try the id first, because a tag may point to another image by now. If the image has several names, the engine
         // only removes it name by name.
-        let names = match Box::pin(remove(image.id.as_str())).await {
+        let names = match self.remove_named(&image.id).await {
             Err(DockerError::Http { status: 409, message, .. }) if message.contains("multiple repositories") => {
                 &image.names
             }
-            removed => return removed.map(drop),
+            removed => return removed,
         };
         for name in names {
-            match Box::pin(remove(name)).await {
+            match self.remove_named(name).await {
                 Err(fault) if !fault.is_not_found() => return Err(fault),
                 _ => {}
             }
         }
         Ok(())
+    }
+
+    pub(super) async fn images(&self, options: ListImagesOptions) -> Result<Vec<ImageSummary>, DockerError> {
+        let options = &options;
+        let call = |client: Client| async move { client.list_images(Some(options.clone())).await };
+        self.call("reading the images", IMAGE_STORE, None, call).await
+    }
+
+    pub(super) async fn tag_image(&self, id: &str, repository: &str, tag: &str) -> Result<(), DockerError> {
+        self.may_write("tagging an image")?;
+        let options = || TagImageOptions { repo: Some(repository.to_owned()), tag: Some(tag.to_owned()) };
+        let call = |client: Client| async move { client.tag_image(id, Some(options())).await };
+        self.call("tagging an image", IMAGE_STORE, None, call).await
+    }
+
+    /// Removes an image by its id, or one of its names. Docker deletes an image with its last name.
+    pub(super) async fn remove_named(&self, name: &str) -> Result<(), DockerError> {
+        self.may_write("removing an image")?;
+        let call = |client: Client| async move { client.remove_image(name, None::<RemoveImageOptions>, None).await };
+        self.call("removing an image", IMAGE_STORE, None, call).await.map(drop)
+    }
+
+    /// Makes a call with bollard, at the engine's own API version.
+    async fn call<T, F: Future<Output = Result<T, bollard::errors::Error>>>(
+        &self,
+        what: &str,
+        limit: EngineCallLimits,
+        auth: Option<&Redacted>,
+        call: impl Fn(Client) -> F,
+    ) -> Result<T, DockerError> {
+        let call = &call;
+        let at_api =
+            |api: String| async move { limited(what, limit, call(self.bollard(what, &api, limit, auth)?)).await };
+        Box::pin(self.at_own_api(at_api)).await
     }
 
     /// Creates a bollard client that sends its requests through pinnace's connection pool, with API version `api`.
@@ -166,7 +180,7 @@ impl Docker {
         api: &str,
         limit: EngineCallLimits,
         auth: Option<&Redacted>,
-    ) -> Result<bollard::Docker, DockerError> {
+    ) -> Result<Client, DockerError> {
         let version = api
             .split_once('.')
             .and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?)))
@@ -187,7 +201,7 @@ impl Docker {
                 http.send(request).await.map_err(|error| bollard::errors::Error::from(std::io::Error::other(error)))
             }
         };
-        bollard::Docker::connect_with_custom_transport(transport, Some(self.base()), limit.time.as_secs(), &version)
+        Client::connect_with_custom_transport(transport, Some(self.base()), limit.time.as_secs(), &version)
             .map_err(|error| DockerError::bad(what, error))
     }
 }

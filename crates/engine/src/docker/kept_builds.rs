@@ -4,17 +4,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
-use http::Method;
+use bollard::query_parameters::ListImagesOptions;
 use pinnace_core::history::rebuilt::is_bound_to;
 use pinnace_core::plan::Plan;
 use pinnace_core::plan::kept_build::{KEPT_BUILDS, KEPT_REPOSITORY, kept_tag, service_of_kept_tag};
 use pinnace_core::time::Time;
-use serde::Deserialize as _;
-use serde_json::Value;
 
 use super::DockerError;
-use super::client::{Docker, encoded, filters};
+use super::client::Docker;
 
 #[derive(Clone, Debug)]
 pub struct KeptBuild {
@@ -30,8 +27,7 @@ impl Docker {
     pub(crate) async fn keep_build(&self, service: &str, image: &str) -> Result<bool, DockerError> {
         let Some(local) = self.local_image(image).await? else { return Ok(false) };
         let id = &local.build.digest;
-        let path = format!("/images/{id}/tag?repo={KEPT_REPOSITORY}&tag={}", encoded(&kept_tag(service, id)));
-        self.write("tagging an image", Method::POST, &path, Bytes::new(), &[]).await.map(|_| true)
+        self.tag_image(id.as_str(), KEPT_REPOSITORY, &kept_tag(service, id)).await.map(|()| true)
     }
 
     /// True if the service can run only on the node that pinnace is connected to. False if the service or the nodes
@@ -43,14 +39,14 @@ impl Docker {
 
     /// Lists the `pinnace-kept` tags on the connected node.
     pub async fn kept_builds(&self) -> Result<Vec<KeptBuild>, DockerError> {
-        let path = format!("/images/json?{}", filters(&[("reference", &[KEPT_REPOSITORY])]));
-        let images: Vec<Value> = self.get("reading the images", &path).await?;
+        let filters = [("reference".to_owned(), vec![KEPT_REPOSITORY.to_owned()])];
+        let images = self.images(ListImagesOptions { filters: Some(filters.into()), ..Default::default() }).await?;
         let mut kept = Vec::new();
-        for image in &images {
-            for tag in Vec::<String>::deserialize(&image["RepoTags"]).unwrap_or_default() {
+        for image in images {
+            for tag in image.repo_tags {
                 let own = tag.strip_prefix(KEPT_REPOSITORY).and_then(|rest| rest.strip_prefix(':'));
-                if let Some((service, id)) = own.and_then(service_of_kept_tag).zip(image["Id"].as_str()) {
-                    kept.push(KeptBuild { service: service.to_owned(), id: id.to_owned(), tag });
+                if let Some(service) = own.and_then(service_of_kept_tag) {
+                    kept.push(KeptBuild { service: service.to_owned(), id: image.id.clone(), tag });
                 }
             }
         }
@@ -84,8 +80,7 @@ impl Docker {
         let used: BTreeSet<&str> =
             specs.iter().filter_map(|spec| spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str()).collect();
         for build in old.into_iter().filter(|build| !used.contains(build.id.as_str())) {
-            let path = format!("/images/{}", build.tag);
-            if let Err(fault) = self.write("removing a tag", Method::DELETE, &path, Bytes::new(), &[]).await {
+            if let Err(fault) = self.remove_named(&build.tag).await {
                 tracing::info!(%fault, "left for the next time");
             }
         }

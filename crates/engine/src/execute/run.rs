@@ -150,7 +150,10 @@ impl ChangeRun {
         self.obeyed.insert(order.command);
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
         self.pressed.push(OperatorCommandEntry { at, order: order.code().to_owned(), by });
-        self.emit(ChangeEventKind::Ordered { order });
+        // The end of the watch decides nothing about the steps, so it must not replace an order that does.
+        if order != OperatorCommand::EndWatch {
+            self.emit(ChangeEventKind::Ordered { order });
+        }
     }
 
     /// Applies an event to the change's progress, logs the event, and sends it to the front end.

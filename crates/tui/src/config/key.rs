@@ -3,7 +3,6 @@
 use std::fmt::{self, Write};
 use std::str::FromStr;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use termina::event::{KeyCode, KeyEvent, KeyEventKind, Modifiers};
 
 use pinnace_core::text::fuzzy::did_you_mean;
@@ -24,47 +23,27 @@ pub struct Key {
 enum BaseKey {
     Char(char),
     Function(u8),
-    Enter,
-    Esc,
-    Tab,
-    Backspace,
-    Delete,
-    Insert,
-    Up,
-    Down,
-    Left,
-    Right,
-    Home,
-    End,
-    PageUp,
-    PageDown,
+    /// An index into [`NAMED`].
+    Named(usize),
 }
 
-/// The names of special keys. If a key has several names, the first is used for display.
-const NAMES: &[(&str, BaseKey)] = &[
-    ("enter", BaseKey::Enter),
-    ("return", BaseKey::Enter),
-    ("esc", BaseKey::Esc),
-    ("escape", BaseKey::Esc),
-    ("tab", BaseKey::Tab),
-    ("space", BaseKey::Char(' ')),
-    ("backspace", BaseKey::Backspace),
-    ("delete", BaseKey::Delete),
-    ("del", BaseKey::Delete),
-    ("insert", BaseKey::Insert),
-    ("ins", BaseKey::Insert),
-    ("up", BaseKey::Up),
-    ("down", BaseKey::Down),
-    ("left", BaseKey::Left),
-    ("right", BaseKey::Right),
-    ("home", BaseKey::Home),
-    ("end", BaseKey::End),
-    ("page-up", BaseKey::PageUp),
-    ("pageup", BaseKey::PageUp),
-    ("pgup", BaseKey::PageUp),
-    ("page-down", BaseKey::PageDown),
-    ("pagedown", BaseKey::PageDown),
-    ("pgdn", BaseKey::PageDown),
+/// The special keys and their names. The first name is used for display.
+const NAMED: &[(KeyCode, &[&str])] = &[
+    (KeyCode::Enter, &["enter", "return"]),
+    (KeyCode::Escape, &["esc", "escape"]),
+    (KeyCode::Tab, &["tab"]),
+    (KeyCode::Char(' '), &["space"]),
+    (KeyCode::Backspace, &["backspace"]),
+    (KeyCode::Delete, &["delete", "del"]),
+    (KeyCode::Insert, &["insert", "ins"]),
+    (KeyCode::Up, &["up"]),
+    (KeyCode::Down, &["down"]),
+    (KeyCode::Left, &["left"]),
+    (KeyCode::Right, &["right"]),
+    (KeyCode::Home, &["home"]),
+    (KeyCode::End, &["end"]),
+    (KeyCode::PageUp, &["page-up", "pageup", "pgup"]),
+    (KeyCode::PageDown, &["page-down", "pagedown", "pgdn"]),
 ];
 
 const MODIFIERS: [&str; 3] = ["ctrl", "alt", "shift"];
@@ -93,7 +72,10 @@ impl Key {
     /// True if the key triggers global bindings even while the operator is typing: a key with ctrl or alt, a function
     /// key, or esc.
     pub(crate) fn leaves_text(self) -> bool {
-        self.ctrl || self.alt || matches!(self.code, BaseKey::Function(_) | BaseKey::Esc)
+        self.ctrl
+            || self.alt
+            || matches!(self.code, BaseKey::Function(_))
+            || Some(self.code) == BaseKey::from_code(KeyCode::Escape)
     }
 
     fn new(code: BaseKey, ctrl: bool, alt: bool, shift: bool) -> Self {
@@ -111,25 +93,12 @@ impl Key {
 
 impl BaseKey {
     fn from_code(code: KeyCode) -> Option<Self> {
-        Some(match code {
-            KeyCode::Char(c) => Self::Char(c),
-            KeyCode::Function(n) => Self::Function(n),
-            KeyCode::Enter => Self::Enter,
-            KeyCode::Escape => Self::Esc,
-            KeyCode::Tab | KeyCode::BackTab => Self::Tab,
-            KeyCode::Backspace => Self::Backspace,
-            KeyCode::Delete => Self::Delete,
-            KeyCode::Insert => Self::Insert,
-            KeyCode::Up => Self::Up,
-            KeyCode::Down => Self::Down,
-            KeyCode::Left => Self::Left,
-            KeyCode::Right => Self::Right,
-            KeyCode::Home => Self::Home,
-            KeyCode::End => Self::End,
-            KeyCode::PageUp => Self::PageUp,
-            KeyCode::PageDown => Self::PageDown,
-            _ => return None,
-        })
+        match code {
+            KeyCode::Char(c) => Some(Self::Char(c)),
+            KeyCode::Function(n) => Some(Self::Function(n)),
+            KeyCode::BackTab => Self::from_code(KeyCode::Tab),
+            _ => NAMED.iter().position(|(known, _)| *known == code).map(Self::Named),
+        }
     }
 
     fn from_name(name: &str) -> Option<Self> {
@@ -138,8 +107,8 @@ impl BaseKey {
             return (!c.is_control() && !c.is_whitespace()).then_some(Self::Char(c));
         }
         let name = name.to_ascii_lowercase();
-        if let Some((_, code)) = NAMES.iter().find(|(known, _)| *known == name) {
-            return Some(*code);
+        if let Some((code, _)) = NAMED.iter().find(|(_, names)| names.contains(&name.as_str())) {
+            return Self::from_code(*code);
         }
         let number: u8 = name.strip_prefix('f')?.parse().ok()?;
         (1..=35).contains(&number).then_some(Self::Function(number))
@@ -161,11 +130,9 @@ impl fmt::Display for Key {
         }
         match self.code {
             BaseKey::Function(number) => write!(f, "f{number}"),
-            BaseKey::Char(c) if c != ' ' => f.write_char(c),
-            code => {
-                let name = NAMES.iter().find(|(_, known)| *known == code);
-                f.write_str(name.map_or("", |(name, _)| name))
-            }
+            BaseKey::Char(' ') => f.write_str("space"),
+            BaseKey::Char(c) => f.write_char(c),
+            BaseKey::Named(at) => f.write_str(NAMED[at].1[0]),
         }
     }
 }
@@ -247,9 +214,9 @@ fn split_modifier(text: &str) -> Option<(usize, &str)> {
 }
 
 fn unknown(whole: &str, rest: &str) -> KeyParseError {
-    let names = NAMES.iter().map(|(name, _)| *name).chain(MODIFIERS);
+    let names = || NAMED.iter().flat_map(|(_, names)| names.iter().copied());
     // In `crtl-r` only the modifier is wrong, while `page-dwn` as a whole is close to a known name.
-    let of_whole = did_you_mean(rest, NAMES.iter().map(|(name, _)| *name));
+    let of_whole = did_you_mean(rest, names());
     let part = match rest.split_once('-') {
         Some((first, _)) if of_whole.is_none() && !first.is_empty() => first,
         _ => rest,
@@ -258,7 +225,7 @@ fn unknown(whole: &str, rest: &str) -> KeyParseError {
         part: part.to_owned(),
         whole: whole.to_owned(),
         at: whole.len() - rest.len(),
-        hint: of_whole.or_else(|| did_you_mean(part, names)),
+        hint: of_whole.or_else(|| did_you_mean(part, names().chain(MODIFIERS))),
     }
 }
 
@@ -312,27 +279,6 @@ impl fmt::Display for KeySequence {
         f.pad(&words.join(" "))
     }
 }
-
-/// Serializes a type as its text, and deserializes it by parsing that text.
-macro_rules! serde_as_text {
-    ($Type:ty) => {
-        impl Serialize for $Type {
-            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.collect_str(self)
-            }
-        }
-
-        impl<'de> Deserialize<'de> for $Type {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let text = String::deserialize(deserializer)?;
-                text.parse().map_err(serde::de::Error::custom)
-            }
-        }
-    };
-}
-
-serde_as_text!(Key);
-serde_as_text!(KeySequence);
 
 #[cfg(test)]
 mod tests {
@@ -447,14 +393,5 @@ mod tests {
         ] {
             assert_eq!((key(text).text(), key(text).leaves_text()), (as_text, leaves), "{text}");
         }
-    }
-
-    #[test]
-    fn is_recorded_as_text() {
-        let keys: KeySequence = "ctrl-x ctrl-c".parse().unwrap();
-        let json = serde_json::to_string(&keys).unwrap();
-        assert_eq!(json, "\"ctrl-x ctrl-c\"");
-        assert_eq!(serde_json::from_str::<KeySequence>(&json).unwrap(), keys);
-        assert_eq!(serde_json::from_str::<Key>("\"space\"").unwrap(), key("space"));
     }
 }

@@ -496,7 +496,7 @@ mod tests {
             }
         }
         let (map, _) = keymap("[global]\nR = 'help'\n");
-        assert_eq!(press(&map, KeyContext::Fleet, "R"), KeyMatch::Run(Action::Rollback));
+        assert_eq!(press(&map, KeyContext::Fleet, "R"), KeyMatch::Run(Action::Help));
     }
 
     #[test]

@@ -13,8 +13,8 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
-use crate::model::failures::Failures;
 use crate::model::step_stage::StepStage;
+use pinnace_pages::plan::failures::Failures;
 
 /// A change that this console is running or has run.
 #[derive(Clone, Debug)]

@@ -17,9 +17,9 @@ use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
-use crate::model::failures::Failures;
 use crate::model::returned::ReturnedServices;
 use crate::model::widest::WidestTexts;
+use pinnace_pages::plan::failures::Failures;
 
 /// Identifies a cluster. Ids are assigned at startup, and never change while the console runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -10,10 +10,10 @@
 //!
 //! The other files derive values that several screens show:
 //!
-//! - `badges.rs` and `banner.rs`: a service's short labels, such as `drift`, and the problem line under the header.
+//! - `banner.rs`: the problem line under the header.
 //! - `rollback.rs` and `root_cause.rs`: the rollback target, and the rollback offered when another service is to blame.
 //! - `returned.rs`: the services to which a rolled-back image or revision was deployed again.
-//! - `failures.rs` and `advised_edit.rs`: the failures that a plan could fix, and the edit that a diagnosis recommends.
+//! - `advised_edit.rs`: the edit that a diagnosis recommends.
 //! - `permanent_fix.rs`: the lines to add to a stack file or database spec, so that the next deploy keeps a change.
 //! - `step_stage.rs` and `timeline.rs`: the stages that a step's row shows, and the history entries to list.
 //! - `shell.rs`: the command that opens a shell in a task's container.
@@ -23,7 +23,6 @@ pub(crate) mod advised_edit;
 pub mod banner;
 pub mod changes;
 pub mod clusters;
-pub mod failures;
 pub mod nodes;
 pub(crate) mod permanent_fix;
 pub(crate) mod returned;

@@ -62,8 +62,10 @@ fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, step: &
             }
         }
         Command::Logs(name) | Command::MeasureNodes(name) => is_in_row(name),
-        Command::Revisions(name) | Command::Redeploy(name, _) | Command::FinishUpdate(name) => is_own(name),
-        Command::WhyPending(name) => is_own(name),
+        Command::Revisions(name)
+        | Command::Redeploy(name, _)
+        | Command::FinishUpdate(name)
+        | Command::WhyPending(name) => is_own(name),
         Command::Set(name, flags) => {
             let has_key = is_edit(flags) || flags[..] == [Flag::SendCredentials];
             is_own(name) && has_key && model.guard(selection.cluster).read_only().is_none()

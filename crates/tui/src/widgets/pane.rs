@@ -104,13 +104,3 @@ impl<'a> Pane<'a> {
 
 /// The width of the time column in front of a log line.
 pub(crate) const TIME: usize = 10;
-
-/// Turns texts into labelled lines, of which only the first shows the label.
-pub(crate) fn labelled(
-    label: &'static str,
-    role: StyleRole,
-    texts: impl IntoIterator<Item = String>,
-) -> Vec<LabelledText> {
-    let labels = std::iter::once(label).chain(std::iter::repeat(""));
-    labels.zip(texts).map(|(label, text)| LabelledText::new(label, role, text)).collect()
-}

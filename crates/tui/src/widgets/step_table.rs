@@ -35,12 +35,6 @@ pub(crate) struct StepStatus {
 }
 
 impl StepStatus {
-    /// True if a planned step's row shows how many tasks restart. Otherwise the row warns of an outage, or says
-    /// `rolling`.
-    pub(crate) fn counts_tasks(step: &Step) -> bool {
-        step.impact() != Some(Impact::Down) && step.rolling_note().is_none()
-    }
-
     /// Describes a step that has not started. The worst risk comes first, so that truncation never removes it.
     pub(crate) fn planned(plan: &Plan, step: &Step) -> Self {
         let (sign, text) = match (step.action, step.impact()) {

@@ -207,7 +207,7 @@ where
     let is_repeated = !has_difference && !how.dry_run && plan.deploys_file() && plan.restored_release().is_none();
     let group = plan.group.clone();
     let failing = plan.deploy.as_ref().map_or_default(|source| source.failing.join(", "));
-    Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
+    Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
         Exit::Done if keeps_differing && needs_decision && !how.dry_run => {
             return Err(Failure::new(Exit::Choice, "this deploy cannot make the stack match the file", accept));

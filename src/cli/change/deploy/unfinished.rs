@@ -169,7 +169,7 @@ impl NextDeploy<'_> {
                 .remark(&format!("change {} is an unfinished run of the same deploy; resuming it", ticket.name()));
             let admitted = admit_change(session, request(OperatorCommand::Continue), &how.apply).await?;
             apply::compare_secrets(session, &proposal.kept_secrets).await?;
-            return apply::follow(session, admitted, &how.apply, Some(rerun), how.json).await.map(Earlier::Finished);
+            return apply::follow(session, admitted, &how.apply, Some(rerun)).await.map(Earlier::Finished);
         }
         if is_hotfix
             || (ticket.is_unbegun() && !is_same_verb)

@@ -31,6 +31,7 @@ use crate::cli::args::{CareArgs, PlanArgs, RefreshArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::consent;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
+use crate::out::Printer;
 
 /// The options of a refresh, from `pinnace refresh` or from `apply --on-failure alone`.
 #[derive(Clone)]
@@ -54,8 +55,8 @@ pub enum Output {
 }
 
 impl Output {
-    pub fn of(json: bool, quiet: bool) -> Self {
-        match (json, quiet) {
+    pub fn of(out: &Printer, quiet: bool) -> Self {
+        match (out.is_json, quiet) {
             (true, _) => Self::Json,
             (false, true) => Self::Quiet,
             (false, false) => Self::Text,
@@ -63,36 +64,19 @@ impl Output {
     }
 }
 
-impl From<RefreshArgs> for RefreshOptions {
-    fn from(args: RefreshArgs) -> Self {
-        let RefreshArgs {
-            targets,
-            level,
-            skip,
-            filter,
-            undo: _,
-            quiet,
-            send_credentials,
-            pull_first,
-            ack,
-            settle,
-            stuck,
-            reason,
-            dry_run,
-            json,
-        } = args;
-        let ways =
-            PlanArgs { send_credentials, care: CareArgs { pull_first, ..CareArgs::default() }, ..PlanArgs::default() };
-        let how = SharedApplyArgs { ack, settle, stuck, reason, ..SharedApplyArgs::default() };
+impl RefreshOptions {
+    pub fn of(args: RefreshArgs, out: &Printer) -> Self {
+        let RefreshArgs { targets, skip, send_credentials, pull_first, ack, settle, stuck, reason, .. } = args;
+        let care = CareArgs { pull_first, ..CareArgs::default() };
         Self {
             targets,
             skip,
-            filters: filter,
-            level: level.into(),
-            ways,
-            how,
-            dry_run,
-            output: Output::of(json, quiet),
+            filters: args.filter,
+            level: args.level.into(),
+            ways: PlanArgs { send_credentials, care, ..PlanArgs::default() },
+            how: SharedApplyArgs { ack, settle, stuck, reason, ..SharedApplyArgs::default() },
+            dry_run: args.dry_run,
+            output: Output::of(out, args.quiet),
         }
     }
 }

@@ -165,7 +165,7 @@ impl<'a> RefreshRun<'a> {
         let ending = if entry.describe().is_empty() {
             text::success(entry, &progress)
         } else {
-            let result = Box::pin(ChangeResult::read(session, &plan, progress, run, false)).await;
+            let result = Box::pin(ChangeResult::read(session, &plan, progress, run)).await;
             Box::pin(text::ending(session, entry, &result)).await
         };
         // A terminal keeps no progress lines, so the result can be printed right away. Other output collects the

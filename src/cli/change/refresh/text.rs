@@ -225,7 +225,7 @@ fn observed_effects(progress: &Progress) -> Doc {
 
 /// Formats the result of an update that had problems, with the diagnosis and what happens next.
 pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &ChangeResult<'_>) -> Doc {
-    let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
+    let diagnosis = result.diagnoses.first().map(|(_, found)| found);
     let mut lines = diagnosis.map_or_default(pinnace_pages::service::diagnosis);
     lines.append(observed_effects(&result.progress));
     if result.outcome.verdict == Verdict::Failed && entry.plan.refresh {

@@ -21,19 +21,17 @@ use pinnace_core::report::outcome::{Outcome, running_services};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, AwaitedStatus};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Probe, Service};
-use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::change_watch::ChangeWatcher;
-use pinnace_pages::outcome::{add_effects, explain_pass};
+use pinnace_pages::outcome::{add_effects, ending, explain_pass};
 use pinnace_pages::{Doc, Text, Tone};
 
 use self::rows::{RowStatus, WaitEnd, WaitRow, blame_errors, judge, live_line};
-use super::outcome_text::Ending;
 use super::planning::{self, PlanWithInput};
-use super::result::ON_ERRORS;
+use super::result::print_ending;
 use super::{apply, progress_text};
 use crate::cli::args::{OnErrors, SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
@@ -68,9 +66,9 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let (mut verified, mut effects) = (Vec::new(), BTreeMap::new());
     if waiting.outcome() < WaitEnd::Open {
         let services = waiting.services(waiting.rows.keys());
-        verified = verify::run(&session, &waiting.group, sites, &services, waiting.deadline, args.json).await;
+        verified = verify::run(&session, &waiting.group, sites, &services, waiting.deadline).await;
         let names: Vec<String> = waiting.services(&changed).iter().map(|service| service.name.clone()).collect();
-        effects = Box::pin(check_logs(&session, &names, has_failed(&verified), args.json)).await;
+        effects = Box::pin(check_logs(&session, &names, has_failed(&verified))).await;
         blame_errors(&mut waiting.rows, &effects, args.on_errors);
     }
     if waiting.outcome() == WaitEnd::Done && !has_failed(&verified) {
@@ -82,7 +80,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             }
         }
     }
-    if !args.json {
+    if !session.out.is_json {
         session.out.redraw(&Text::default());
     }
     let outcome = if has_failed(&verified) { WaitEnd::Failed } else { waiting.outcome() };
@@ -112,14 +110,14 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             (report.rollback, is_back) = Box::pin(roll_back(cli, &session, group, scope, failed, args)).await?;
         }
         // CI systems show the last lines of a job, so the error is printed after the rollback.
-        if !args.json {
+        if !session.out.is_json {
             session.out.gap();
             session.out.print(&document);
         }
     }
 
     let ended = conclude(&args.target, outcome, &waiting.rows, &effects, is_back);
-    if args.json {
+    if session.out.is_json {
         session.out.json(&report);
         return Ok(ended.verdict.into());
     }
@@ -133,7 +131,12 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         (outcome == WaitEnd::Done && waiting.rows.len() > shown.len()).then(|| waiting.describe_all_working());
     let running = [summary, images].into_iter().flatten().reduce(|summary, images| format!("{summary}; {images}"));
     let took = Some(clock.now().since(began));
-    Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }.print(&session.out);
+    print_ending(
+        &session.out,
+        ended.verdict,
+        &ending::verdict(&ended, &args.target, took, release),
+        running.as_deref(),
+    );
     let of_site = verified.iter().find_map(verify::Verified::problem).map(|problem| &problem.hint);
     of_site.into_iter().chain(&ended.next).for_each(|hint| session.out.hint(hint));
     Ok(ended.verdict.into())
@@ -181,7 +184,7 @@ impl<'a> Waiting<'a> {
                 let changed = self.services(self.rows.keys()).into_iter().filter(|service| deploy.has_changed(service));
                 return Ok(changed.map(|service| service.id.clone()).collect());
             }
-            if !self.args.json && !progress_text::is_logged(session) {
+            if !session.out.is_json && !progress_text::is_logged(session) {
                 session.out.redraw(&live_line(&self.rows));
             }
             self.world = self.read_again().await?;
@@ -203,7 +206,7 @@ impl<'a> Waiting<'a> {
             let is_untouched = outcome == WaitEnd::Done && is_first && !session.is_verbose;
             // A failure ends the wait and is reported in full right away, unless a rollback comes first.
             let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
-            let is_logged = !args.json && progress_text::is_logged(session) && !is_untouched && !is_told_next;
+            let is_logged = !session.out.is_json && progress_text::is_logged(session) && !is_untouched && !is_told_next;
             if is_logged && text != row.status.to_string() && (outcome != row.outcome || is_first || session.is_verbose)
             {
                 progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
@@ -305,12 +308,7 @@ impl<'a> Waiting<'a> {
 
 /// Watches the logs of the named services, and returns the deploy's effect on each service. With `is_brief`, the logs
 /// are read only once.
-async fn check_logs(
-    session: &Session,
-    names: &[String],
-    is_brief: bool,
-    is_quiet: bool,
-) -> BTreeMap<String, ServiceEffect> {
+async fn check_logs(session: &Session, names: &[String], is_brief: bool) -> BTreeMap<String, ServiceEffect> {
     if names.is_empty() {
         return BTreeMap::new();
     }
@@ -319,13 +317,8 @@ async fn check_logs(
         change.patience = Patience::None;
     }
     let watch = ChangeWatcher::begin(&session.cluster, change.clone(), None).await;
-    let tell = |wait: &str| {
-        if !is_quiet {
-            progress_text::tell(session, wait);
-        }
-    };
     match watch {
-        Ok(watch) => watch.run(tell).await,
+        Ok(watch) => watch.run(|wait| progress_text::tell(session, wait)).await,
         Err(fault) => ChangeWatcher::not_begun(&change, &fault),
     }
 }
@@ -345,12 +338,7 @@ fn conclude(
         WaitEnd::TooEarly => Outcome::too_early(target),
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
         WaitEnd::Outage => Outcome::leaves_outage("deploy", first),
-        WaitEnd::LogsErrors => {
-            let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes the deploy";
-            let effect = effects.get(first).cloned().unwrap_or_default();
-            let next = vec![effect.instead_of_undo(first).unwrap_or(undo), ON_ERRORS.into()];
-            Outcome { next, ..Outcome::broke("deploy", first, &effect) }
-        }
+        WaitEnd::LogsErrors => ending::of_new_errors(target, first, &effects.get(first).cloned().unwrap_or_default()),
         WaitEnd::Failed if !is_back && !rows.is_empty() && rows.values().all(|row| row.is_halted) => {
             Outcome::halted("deploy")
         }
@@ -422,7 +410,7 @@ async fn roll_back(
     args: &WaitArgs,
 ) -> Result<(serde_json::Value, bool), Failure> {
     let kept = std::sync::Arc::default();
-    let out = if args.json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.out.clone() };
+    let out = if session.out.is_json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.out.clone() };
     let out = Printer { out, ..session.out.clone() };
     let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
     let inner = Session { is_nested: true, ..inner };
@@ -440,7 +428,7 @@ async fn roll_back(
         ..SharedApplyArgs::default()
     };
     let has_steps = drawn.draft.plan.active().next().is_some();
-    let ended = apply::show_or_apply(&inner, drawn, &how, false, None, args.json).await;
+    let ended = apply::show_or_apply(&inner, drawn, &how, false, None).await;
     let is_back = has_steps && matches!(ended, Ok(Exit::Done));
     if let Err(failure) = ended {
         failure.report(&session.out);

@@ -56,7 +56,6 @@ pub(super) async fn run(
     sites: Vec<NamedSites>,
     services: &[&Service],
     deadline: Duration,
-    is_quiet: bool,
 ) -> Vec<Verified> {
     let (docker, stuck) = (&session.cluster.docker, session.config.settings.stuck());
     let is_relabelled = |service: &&&Service| {
@@ -88,7 +87,7 @@ pub(super) async fn run(
             };
             // A log gets only the reasons for waiting, each once. A terminal redraws one line.
             let is_news = !progress_text::is_logged(session) || (!is_confirming && printed.insert(text.clone()));
-            if !is_quiet && is_news {
+            if is_news {
                 progress_text::tell(session, &text);
             }
             tokio::time::sleep(SiteCheck::PAUSE).await;

@@ -111,7 +111,7 @@ impl<'a> LogPrinter<'a> {
                 tasks.insert(line.task.id.clone());
                 waiting.push(line.at, line, self.clock.now());
             }
-            LineOrder::Existing(sorter) => sorter.push(self.last_time, text_of(self.out, self.args, &line, false)),
+            LineOrder::Existing(sorter) => sorter.push(self.last_time, text_of(self.out, &line, false)),
         }
     }
 
@@ -166,7 +166,7 @@ impl<'a> LogPrinter<'a> {
     /// Prints lines. The flag on each line marks it as having arrived late.
     fn print(&mut self, lines: Vec<(LogEntry, bool)>) {
         for (line, is_late) in lines {
-            let text = text_of(self.out, self.args, &line, is_late && !is_merged(self.out));
+            let text = text_of(self.out, &line, is_late && !is_merged(self.out));
             self.is_open = self.is_open && self.out.write_line(line.at, &text);
         }
     }
@@ -191,8 +191,8 @@ fn is_merged(out: &Printer) -> bool {
 }
 
 /// Formats a line as text or as JSON.
-fn text_of(out: &Printer, args: &LogsArgs, line: &LogEntry, is_late: bool) -> String {
-    if args.json {
+fn text_of(out: &Printer, line: &LogEntry, is_late: bool) -> String {
+    if out.is_json {
         return out.json_text(&output(line, is_late));
     }
     out.labelled(&(if is_late { "~ " } else { "" }.to_owned() + &line.describe(offset())))

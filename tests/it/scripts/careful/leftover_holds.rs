@@ -40,7 +40,7 @@ async fn one_key_ends_a_delay_that_came_back() {
     let tasks = running(&swarm, "2").await;
     says(
         &swarm.at("node-3").run(&["status"]).await.exit(1),
-        "`pinnace rollback shop_web` removes the update delay that a canary left",
+        "remove the update delay that a canary left on shop_web: `pinnace rollback shop_web`",
     );
     let mut desk = Desk::open(&swarm.at("node-3"), (80, 24));
     desk_at(&mut desk, "shop_web").await;

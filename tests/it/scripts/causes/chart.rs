@@ -88,7 +88,7 @@ async fn the_console_has_the_chart_in_its_pane_and_on_a_screen() {
         desk.press("g g");
         desk.wait("the pane", 10, |text| text.contains("LAST MINUTE") && text.contains("××")).await;
         desk.press("W");
-        desk.wait("the screen", 10, |text| text.contains("Activity of shop") && text.contains("check the network"))
+        desk.wait("the screen", 10, |text| text.contains("Activity of shop") && text.contains("Check the network"))
             .await;
         let text = desk.text();
         assert!(text.contains("node-1 → db on node-2") && text.contains("deployed 1.0.0 → 1.0.1"), "{text}");
@@ -238,7 +238,7 @@ async fn a_rare_path_does_not_blame_a_deploy_that_served_the_other_paths() {
     incident.edit_container(API, &json!({ "Image": image, "Env": variables }));
     pass(120).await;
     let said = why(&incident).await;
-    assert!(said.contains("shop_api: errors") && !said.contains("pinnace rollback"), "{said}");
+    assert!(said.contains("shop_api logs errors") && !said.contains("pinnace rollback"), "{said}");
 }
 
 #[tokio::test(start_paused = true)]

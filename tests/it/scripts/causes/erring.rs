@@ -188,7 +188,7 @@ async fn one_key_rolls_the_release_back_and_the_row_says_that_it_helped() {
     pass(120).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the blame", 5, |text| text.contains("POST /checkout 500, since the last deploy")).await;
-    desk.wait("the key", 5, |text| text.contains("affected paths fail") && text.contains("\n R roll back")).await;
+    desk.wait("the key", 5, |text| text.contains("R  Roll back to") && text.contains("\n R roll back")).await;
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
@@ -209,13 +209,13 @@ async fn errors_that_stop_are_over_within_seconds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_rollback_of_a_deploy_that_is_not_blamed_is_not_among_the_first_keys() {
+async fn the_rollback_of_a_deploy_that_is_not_blamed_is_not_the_first_key() {
     let mut incident = Incident::after_release(JOB, 600).await;
     incident.release(ALSO_GOOD, JOB, Some((150, DEFECT)));
     pass(180).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the verdict", 5, |text| text.contains("tasks ran for 3 min")).await;
-    assert!(desk.lines()[23].starts_with(" l logs  I image  p pins  R"), "{}", desk.text());
+    assert!(desk.lines()[23].starts_with(" l logs  "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

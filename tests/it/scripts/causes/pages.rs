@@ -28,8 +28,10 @@ async fn scenario(number: usize) -> Option<(Incident, &'static str)> {
     let mut incident = Incident::of(SHOP);
     let service = match number {
         0 => API,
-        1 => return Some((Incident::deaf_redis().await, REDIS)),
-        2 => return Some((Incident::deaf_redis().await, API)),
+        1 | 2 => {
+            incident = Incident::deaf_redis().await;
+            if number == 1 { REDIS } else { API }
+        }
         3 => {
             incident.deploy(API, CRASHING);
             API
@@ -84,20 +86,13 @@ fn assert_same_hint(printed: &str, screen: &str) {
     let context = format!("{printed}\n{screen}");
     assert_eq!(hint.is_some(), next.is_some(), "{context}");
     let (text, command) = hint.map_or(("", ""), |hint| hint.split_once(": `pinnace ").unwrap_or((hint, "")));
-    match next.and_then(|next| next.split_once("  ")) {
-        Some((key, _)) => {
-            let is_key =
-                |(verb, keys): &(&str, &str)| command.starts_with(verb) && keys.split(' ').any(|own| own == key);
-            assert!(KEYS.iter().any(is_key) && key == first_key, "{context}");
-        }
-        None => {
-            let shown = next.unwrap_or_default().to_lowercase();
-            assert!(
-                shown.starts_with(&text.to_lowercase()) && shown.contains(command.trim_end_matches('`')),
-                "{context}"
-            );
-            assert_ne!(first_key, "R", "{context}");
-        }
+    if let Some((key, _)) = next.and_then(|next| next.split_once("  ")) {
+        let is_key = |(verb, keys): &(&str, &str)| command.starts_with(verb) && keys.split(' ').any(|own| own == key);
+        assert!(KEYS.iter().any(is_key) && key == first_key, "{context}");
+    } else {
+        let shown = next.unwrap_or_default().to_lowercase();
+        assert!(shown.starts_with(&text.to_lowercase()) && shown.contains(command.trim_end_matches('`')), "{context}");
+        assert_ne!(first_key, "R", "{context}");
     }
 }
 

@@ -71,7 +71,7 @@ async fn a_dead_owner_is_seen_after_thirty_seconds_through_any_manager() {
         let second = with_clock(swarm.at(node), seconds);
         tokio::time::sleep(Duration::from_secs(20)).await;
         let said = second.run(&["status", "shop"]).await;
-        assert!(said.err.contains("is running: wait for it"), "{node}, {seconds} s ahead: {said:?}");
+        assert!(said.err.contains("is running; wait for it"), "{node}, {seconds} s ahead: {said:?}");
         let mut desk = keys::Desk::open(&swarm.at(node), (160, 50));
         desk.wait("the dead owner", 15, |text| text.contains("unfinished")).await;
         tokio::time::sleep(Duration::from_secs(2)).await;
@@ -90,7 +90,7 @@ async fn a_live_owner_is_running_whatever_the_clocks_say() {
         for seconds in AHEAD {
             for node in ["node-1", "node-2"] {
                 let said = with_clock(swarm.at(node), seconds).run(&["status", "shop"]).await;
-                assert!(said.err.contains("is running: wait for it"), "{node}, {seconds} s ahead: {said:?}");
+                assert!(said.err.contains("is running; wait for it"), "{node}, {seconds} s ahead: {said:?}");
             }
         }
         // The simulated managers share one clock, so set the timestamp by hand to imitate a leader that is an hour

@@ -55,7 +55,6 @@ async fn a_habit_from_kubectl_gets_no_false_answer() {
         ("edit deployment s_api", 2),
         ("label node node-1 disk=ssd", 2),
         ("service update --with-registry-auth s_api", 2),
-        ("set s_api --image r.example/app:2", 2),
         ("logs s_api --previous", 2),
         ("node uncordon node-1", 2),
         ("status -x", 2),

@@ -47,7 +47,7 @@ async fn running(swarm: &Swarm) -> String {
 
 async fn fates(operator: &Operator, verb: &[&str]) -> Vec<String> {
     let plan = operator.run(&[verb, &["--dry-run"]].concat()).await.exit(0).json();
-    assert_eq!((&plan["v"], &plan["units"][0]["kind"]), (&json!(5), &json!("node-labels")));
+    assert_eq!(plan["units"][0]["kind"], "node-labels");
     let tasks = plan["units"][0]["tasks"].as_array().into_iter().flatten();
     let mut fates: Vec<_> =
         tasks.map(|task| format!("{} {}", task["service"], task["fate"]).replace('"', "")).collect();

@@ -30,7 +30,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     desk.wait("the drained node in the list", 10, |text| text.contains("drained")).await;
     desk.press("tab G enter");
     desk.wait("that the machine can be stopped", 10, |text| {
-        ["safe: no swarm tasks are left", "drained 1h ago by ", "replace disk", "press o to activate the node"]
+        ["safe: no swarm tasks are left", "drained 1h ago by ", "replace disk", "o  Let the node accept tasks"]
             .iter()
             .all(|part| text.contains(part))
     })
@@ -42,7 +42,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     assert_eq!((&condition["condition"], &condition["reason"]), (&"drained".into(), &"replace disk".into()));
     assert!(condition["since"].is_string() && condition["by"].is_string(), "{condition}");
     let why = second.run(&["why", "node-3"]).await;
-    assert!(why.out.contains("the node's tasks are ") && why.out.contains("now on node-"), "{}", why.out);
+    assert!(why.out.contains("  moved  ") && why.out.contains("now on node-"), "{}", why.out);
     desk.press("R");
     desk.wait("the way back", 10, |text| text.contains("preview")).await;
     desk.press("a");

@@ -25,16 +25,15 @@ async fn record(swarm: &Swarm, change: &str) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn the_reaction_to_a_failure_outlasts_its_owner() {
-    for (first, then, format, stays) in [
-        ("--on-failure=stop", "--ack", 4, true),
-        ("--on-failure=continue", "--ack", 4, true),
-        ("--on-failure=roll-back-unit", "--ack", 4, true),
-        ("--on-failure=roll-back-all", "--ack", 1, false),
-        ("--on-failure=stop", "--on-failure=roll-back-all", 4, false),
+    for (first, then, stays) in [
+        ("--on-failure=stop", "--ack", true),
+        ("--on-failure=continue", "--ack", true),
+        ("--on-failure=roll-back-unit", "--ack", true),
+        ("--on-failure=roll-back-all", "--ack", false),
+        ("--on-failure=stop", "--on-failure=roll-back-all", false),
     ] {
         let swarm = Swarm::start();
         let change = begin(&swarm, "bad", &[first]).await;
-        assert_eq!(record(&swarm, &change).await["v"], format, "{first}");
         swarm.at("node-2").run(&["resume", &change, "--continue", then]).await.exit(if stays { 5 } else { 1 });
         assert_eq!(swarm.spec("shop_a").await.contains("app:2"), stays, "{first}, then {then}");
     }
@@ -48,10 +47,8 @@ async fn a_reaction_that_a_takeover_chose_outlasts_that_owner_too() {
         .behind("node-2", |call, _| if call.what().starts_with("ticket running dp") { Act::Kill } else { Act::Pass });
     assert_eq!(killed.run(&["resume", &change, "--continue", "--on-failure=stop"]).await.code, None);
     let third = swarm.at("node-1");
-    assert_eq!(third.given.cluster.journal.tickets().await.unwrap()[0].v, 4, "an older program must not resume it");
     third.run(&["resume", &change, "--continue"]).await.exit(5);
     assert!(swarm.spec("shop_a").await.contains("app:2"));
-    assert_eq!(third.given.cluster.journal.tickets().await.unwrap()[0].v, 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -65,12 +62,8 @@ async fn the_time_to_settle_holds_for_the_way_forward_only() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unknown_gate_or_policy_is_shown_and_never_resumed() {
-    for (place, value) in [
-        ("/plan/units/1/gates", json!([{ "gate": "backup", "age": 60 }])),
-        ("/policy/on_failure", json!("retry")),
-        ("/policy", json!({ "window": "night" })),
-    ] {
+async fn an_unknown_policy_is_shown_and_never_resumed() {
+    for (place, value) in [("/policy/on_failure", json!("retry")), ("/policy", json!({ "window": "night" }))] {
         let swarm = Swarm::start();
         let change = begin(&swarm, "2", &["--on-failure=stop"]).await;
         let mut newer = record(&swarm, &change).await;

@@ -82,7 +82,6 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
     let variables = job["ContainerSpec"]["Env"].to_string();
     assert!(variables.contains("OWN=1") && variables.contains("PINNACE_MEMBER=10."), "{job}");
     assert!(job["Networks"][0].is_object() && job["ContainerSpec"]["Mounts"].is_null(), "{job}");
-    assert_eq!(operator.run(&["restart", "kv", "--dry-run", "--json"]).await.json()["v"], 4);
 }
 
 /// Returns the spec of the first job that ran the step-down command.

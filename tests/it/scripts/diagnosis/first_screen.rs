@@ -161,7 +161,7 @@ async fn the_pane_has_the_last_output_or_the_live_log_and_errors_are_red() {
     let mut desk = arrive(&operator, (120, 40)).await;
     assert!(place(&desk, "├ shop_api").1 < place(&desk, "Node.js v").1);
     let footer = desk.lines().pop().unwrap();
-    assert!(footer.starts_with(" R roll back to 2.8.0  I image  p pins"), "{footer}");
+    assert!(footer.starts_with(" R roll back to 2.8.0  l logs  I image"), "{footer}");
     desk.press("l");
     desk.wait("the log", 10, |text| text.contains("Error: getaddrinfo")).await;
     let colours = ["Error: getaddrinfo", "starting registry"].map(|text| desk.buffer()[place(&desk, text)].fg);

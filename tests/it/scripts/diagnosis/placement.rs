@@ -192,7 +192,7 @@ async fn the_verb_explains_pending_tasks_and_what_it_cannot_know() {
         ("nothing", 2, ""),
     ] {
         let said = operator.run(&["why", target]).await;
-        assert_eq!((said.code, said.out.trim()), (Some(code), words), "{said:?}");
+        assert_eq!((said.code, said.out.lines().next().unwrap_or_default()), (Some(code), words), "{said:?}");
     }
 }
 

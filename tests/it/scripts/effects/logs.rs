@@ -27,7 +27,8 @@ async fn a_version_that_refuses_all_requests_is_no_success() {
     insta::assert_snapshot!(all_output(&swarm.at("node-1").run(&REFRESH).await.exit(1)));
     assert_eq!(tag(&swarm, STORE), "1.0.0");
 
-    let said = refusing().at("node-1").run(&[&UPDATE[..], &["--json"]].concat()).await.exit(5).json();
+    let said =
+        refusing().at("node-1").run(&[&UPDATE[..], &["--json", "--on-errors=fail"]].concat()).await.exit(5).json();
     assert_eq!((&said["outcome"], &said["broken"][0]["kind"]), (&json!("needs-attention"), &json!("refusals")));
 }
 
@@ -39,20 +40,25 @@ async fn a_proxy_may_refuse_requests_until_it_has_found_its_routes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_update_that_brings_errors_stays_and_exits_with_5() {
-    let swarm = shop(SERVED, "env = ['SIM_LOGS=GET /products 500']");
-    let said = swarm.at("node-1").run(&UPDATE).await.exit(5);
+async fn an_update_that_fails_its_requests_is_rolled_back_unless_it_is_to_stay() {
+    let erring = || shop(SERVED, "env = ['SIM_LOGS=GET /products 500']");
+    let swarm = erring();
+    says(&swarm.at("node-1").run(&UPDATE).await.exit(1), &["the update failed and was rolled back"]);
+    assert_eq!(tag(&swarm, STORE), "1.0.0");
+
+    let swarm = erring();
+    let said = swarm.at("node-1").run(&[&UPDATE[..], &["--on-errors=fail"]].concat()).await.exit(5);
     says(&said, &["✖ shop_store: the new tasks failed", "undoes the change"]);
-    assert!(tag(&swarm, STORE) == "1.0.1" && !said.has(NO_TICK) && !said.err.contains("--on-errors"), "{said:?}");
+    assert!(tag(&swarm, STORE) == "1.0.1" && !said.has(NO_TICK), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_proxy_in_another_stack_counts_if_it_keeps_failing_after_the_update() {
-    for (failures, exit) in [("1000@305.. GET / 502", 5), ("1000@305..330 GET / 502", 0)] {
+    for (failures, exit) in [("1000@305.. GET / 502", 1), ("1000@305..330 GET / 502", 0)] {
         let good = if exit == 0 { "1000@330.. GET / 200" } else { "1000@1..2 GET / 200" };
         let swarm = with_proxy(&["1000@1..305 GET / 200", failures, good]).await;
         let said = swarm.at("node-1").run(&UPDATE).await.exit(exit);
-        assert_eq!(said.has("✖ edge_proxy: since this change, the service has failed"), exit == 5, "{said:?}");
+        assert_eq!(said.has("✖ edge_proxy: since this change, the service has failed"), exit == 1, "{said:?}");
         assert_eq!(state(&swarm, "edge_proxy").await == "ok", exit == 0);
     }
 }
@@ -156,7 +162,7 @@ async fn old_failures_of_a_path_excuse_only_the_same_error() {
 #[tokio::test(start_paused = true)]
 async fn old_failures_of_a_proxy_excuse_only_the_same_error() {
     let old = ["1000@100.. GET / 502", "1000@100..295 ERROR no live upstreams for the search"];
-    for (line, exit) in [(TIMEOUT, 5), ("ERROR no live upstreams for the search", 0)] {
+    for (line, exit) in [(TIMEOUT, 1), ("ERROR no live upstreams for the search", 0)] {
         let swarm = with_proxy(&[old[0], old[1], &format!("1000@305.. {line}")]).await;
         swarm.at("node-1").run(&UPDATE).await.exit(exit);
     }

@@ -239,7 +239,7 @@ async fn the_list_of_tags_marks_what_was_rolled_back_in_that_service() {
         };
         let mut desk = Desk::open(&operator, size);
         desk_at(&mut desk, "shop_api").await;
-        desk.wait("the journal", 10, |text| text.contains("before  1.1.0") && text.contains("R roll back  I")).await;
+        desk.wait("the journal", 10, |text| text.contains("1.1.0, replaced") && text.contains("R roll back  I")).await;
         desk.press("I");
         desk.wait("the mark", 10, |text| matches!(&marked(text)[..], [line] if line.contains("1.1.0"))).await;
         desk.type_in("1.1.0");
@@ -260,7 +260,7 @@ async fn the_permanent_fix_keeps_a_rollback_without_pins() {
     assert_eq!(fix().await, wanted);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "shop_api").await;
-    desk.wait("the journal", 10, |text| text.contains("before  1.1.0") && text.contains("R roll back  I")).await;
+    desk.wait("the journal", 10, |text| text.contains("1.1.0, replaced") && text.contains("R roll back  I")).await;
     desk.press("Y");
     desk.wait("the copy", 5, |text| text.contains("the permanent fix for the stack file: api")).await;
 

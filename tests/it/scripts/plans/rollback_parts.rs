@@ -3,6 +3,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use pinnace_core::plan::VERSION;
 use serde_json::json;
 use swarm_sim::ConfigOrSecret;
 
@@ -251,35 +252,36 @@ async fn the_choices_of_an_unfinished_rollback_name_its_parts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_step_of_an_unknown_kind_is_shown_and_never_taken_over() {
+async fn a_change_of_a_newer_format_is_refused_and_never_pruned() {
     let (swarm, operator) = broken("1.0.0").await;
     let change = killed(&swarm, &["rollback", "site_web", "--settle", "0"]).await;
-    let configs: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/configs", &[]).await.1).unwrap();
-    let data = |spec: &Value| serde_json::from_slice::<Value>(&STANDARD.decode(spec["Data"].as_str()?).ok()?).ok();
-    let specs = configs.into_iter().map(|mut config| config["Spec"].take());
-    let mut records = specs.filter_map(|spec| Some((data(&spec)?, spec)));
-    let (mut record, mut spec) =
-        records.find(|(data, _)| data["plan"].is_object() && data["change"] == *change).unwrap();
-    record["plan"]["units"][0]["kind"] = json!("gate");
-    spec["Data"] = json!(STANDARD.encode(record.to_string()));
-    swarm.sim.with(|world| {
-        world.remove_config(ConfigOrSecret::Configs, spec["Name"].as_str().unwrap()).unwrap();
-        world.create_config(ConfigOrSecret::Configs, &spec).unwrap();
-    });
+    let stored = async || {
+        let all: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/configs", &[]).await.1).unwrap();
+        let specs = all.into_iter().map(|mut config| config["Spec"].take());
+        specs.filter(|spec| spec.to_string().contains(change.as_str())).collect::<Vec<_>>()
+    };
+    for mut spec in stored().await {
+        spec["Labels"]["pinnace.v"] = json!((VERSION + 1).to_string());
+        let data = STANDARD.decode(spec["Data"].as_str().unwrap()).unwrap();
+        if let Some(mut record) = serde_json::from_slice::<Value>(&data).ok().filter(|data| data["plan"].is_object()) {
+            (record["v"], record["plan"]["units"][0]) = (json!(VERSION + 1), json!({ "kind": "gate" }));
+            spec["Data"] = json!(STANDARD.encode(record.to_string()));
+        }
+        swarm.sim.with(|world| {
+            world.remove_config(ConfigOrSecret::Configs, spec["Name"].as_str().unwrap()).unwrap();
+            world.create_config(ConfigOrSecret::Configs, &spec).unwrap();
+        });
+    }
+    let newer = stored().await;
     for choice in [&[][..], &["--continue"], &["--keep"]] {
         let said = operator.run(&[&["resume", &change], choice].concat()).await;
-        assert!(said.out.contains("gate → needs a newer pinnace") && said.err.contains("newer"), "{said:?}");
-        assert!(said.code != Some(0) && !said.out.contains("--continue"), "{said:?}");
+        assert!(said.code != Some(0) && said.err.contains("newer") && !said.out.contains("--continue"), "{said:?}");
     }
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
-    row(&mut desk, "unfinished change: ops is not responding").await;
-    desk.press("R");
-    row(&mut desk, "A newer pinnace made this change").await;
-    for key in ["C", "R", "K"] {
-        desk.press(key);
-        row(&mut desk, "a newer pinnace made this change").await;
-    }
-    assert!(operator.writes().is_empty());
+    row(&mut desk, "newer pinnace").await;
+    desk.press("R C R K");
+    operator.run(&["journal", "repair", "--yes"]).await;
+    assert!(operator.writes().is_empty() && newer.len() >= 2 && stored().await == newer);
 }
 
 #[tokio::test(start_paused = true)]

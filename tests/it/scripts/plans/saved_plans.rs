@@ -1,5 +1,6 @@
 //! A saved plan can be applied only once, and only if nothing that it depends on has changed.
 
+use pinnace_core::plan::VERSION;
 use serde_json::json;
 use swarm_sim::{Fault, PlannedFault, reference};
 
@@ -109,7 +110,10 @@ async fn a_damaged_file_is_refused() {
     for (damaged, told) in [
         (text.replace("app:2", "app:bad"), "its checksum does not match"),
         (text[..text.len() / 2].to_owned(), "the file is not a saved plan"),
-        (text.replace("\"v\": 1", "\"v\": 99"), "a newer version of pinnace saved this plan (format 99)"),
+        (
+            text.replace(&format!("\"v\": {VERSION}"), "\"v\": 99"),
+            "a newer version of pinnace saved this plan (format 99)",
+        ),
         ("[service.a]\nimage = \"x\"\n".to_owned(), "the file is not a saved plan"),
     ] {
         std::fs::write(&file, damaged).unwrap();

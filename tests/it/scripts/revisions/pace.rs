@@ -78,18 +78,8 @@ async fn a_change_that_rolls_itself_back_does_not_wait_either() {
         // The limit includes half a minute of waiting for a heartbeat.
         assert!(said.took.as_secs() < 80, "{said:?}");
         assert_eq!((spec(&swarm, "web").await, is_by_engine(&swarm, "web").await), (good, !has_label));
-        let versions: BTreeSet<String> = (operator.writes().iter())
-            .filter_map(|call| {
-                serde_json::from_str::<Value>(&call.body).ok().filter(|_| call.what().starts_with("ticket"))
-            })
-            .map(|slot| format!("{} {}", slot["Labels"]["pinnace.v"], slot["Labels"]["pinnace.policies"].is_string()))
-            .collect();
-        let wanted = if has_label { vec!["\"1\" false", "\"3\" true"] } else { vec!["\"1\" false"] };
-        assert_eq!(
-            Vec::from_iter(versions),
-            wanted,
-            "an older program must not end a change that has a temporary policy"
-        );
+        let mut tickets = operator.writes().into_iter().filter(|call| call.what().starts_with("ticket"));
+        assert_eq!(tickets.any(|call| call.body.contains("pinnace.policies")), has_label);
     }
 }
 

@@ -86,10 +86,7 @@ async fn a_task_keeps_the_good_revision_after_a_second_deploy_and_the_replicas_s
     let left = healthy(&swarm, "web").await;
     let told = roll_back(&swarm.at("node-1"), &["web", "--json"]).await.exit(0).json();
     let step = &told["plan"]["units"][0];
-    assert_eq!(
-        (&told["plan"]["v"], &step["kind"], &step["parts"]["found_in"]),
-        (&json!(3), &json!("revision"), &json!("task"))
-    );
+    assert_eq!((&step["kind"], &step["parts"]["found_in"]), (&json!("revision"), &json!("task")));
     good["Mode"]["Replicated"]["Replicas"] = json!(5);
     assert_eq!(spec(&swarm, "web").await, good);
     assert!(!left.is_empty() && healthy(&swarm, "web").await.is_superset(&left));
@@ -218,10 +215,7 @@ async fn a_healthy_service_gets_its_image_back_and_keeps_its_new_password() {
     pass(60).await;
     let told = roll_back(&swarm.at("node-1"), &["web", "--json"]).await.exit(0).json();
     let parts = &told["plan"]["units"][0]["parts"]["list"];
-    assert_eq!(
-        (&told["plan"]["v"], &parts[1]["name"], &parts[1]["taken"]),
-        (&json!(1), &json!("PASSWORD"), &json!(false))
-    );
+    assert_eq!((&parts[1]["name"], &parts[1]["taken"]), (&json!("PASSWORD"), &json!(false)));
     let now = container(&mut spec(&swarm, "web").await).to_string();
     assert!(now.contains("app:1.0.0") && now.contains("PASSWORD=rotated"), "{now}");
 }

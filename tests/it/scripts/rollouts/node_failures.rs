@@ -37,10 +37,15 @@ async fn a_node_that_goes_before_its_unit() {
     }
 }
 
+/// Returns an update policy that keeps the old task running. Without any task, a stuck update would be rolled back.
+fn start_first() -> String {
+    policy("rollback", 2) + "Order = 'start-first'\n"
+}
+
 /// A rollout that stays `updating` is reported as stuck, with the scheduler's reason, and is not rolled back.
 #[tokio::test(start_paused = true)]
 async fn what_no_node_takes_is_left_and_not_undone() {
-    let swarm = Swarm::of(&world("sleep", &(part("a", "node-3", &policy("rollback", 2)) + &part("b", "", ""))));
+    let swarm = Swarm::of(&world("sleep", &(part("a", "node-3", &start_first()) + &part("b", "", ""))));
     let other = swarm.clone();
     let operator = swarm.behind("node-1", once(When::Before, "s_a", move || node(&other, "node-3", "pause")));
     let said = apply(&operator, &["a", "b"], &["--settle", "0", "--stuck", "20"]).await.exit(5);
@@ -158,7 +163,7 @@ async fn a_question_that_goes_by_itself() {
 async fn how_long_something_waits_is_a_setting_of_console_and_verbs() {
     // The service's only node is paused just before the update, so the new task is never scheduled.
     let stuck = || {
-        let swarm = Swarm::of(&world("sleep", &part("a", "node-3", "")));
+        let swarm = Swarm::of(&world("sleep", &part("a", "node-3", &start_first())));
         let other = swarm.clone();
         swarm.behind("node-1", once(When::Before, "s_a", move || node(&other, "node-3", "pause")))
     };

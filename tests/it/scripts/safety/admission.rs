@@ -110,7 +110,9 @@ async fn verbs_admit_by_the_table() {
             Attempt::Keep => vec!["resume", change, "--keep"],
         };
         args.extend(["--config", &settings]);
-        args.extend(answers.iter().map(|answer| match answer {
+        // `scale` changes no image, and has no `--unverified`.
+        let is_taken = |answer: &&Answer| !matches!((attempt, answer), (Attempt::StopDatabase, Answer::Unverified));
+        args.extend(answers.iter().filter(is_taken).map(|answer| match answer {
             Answer::Name => "--ack-cluster=given",
             Answer::WrongName => "--ack-cluster=give",
             Answer::Reason => "--reason=CVE",

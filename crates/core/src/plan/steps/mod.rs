@@ -43,7 +43,7 @@ use crate::swarm::{Naming, Node, NodeId, RollbackOrigin, Service, ServiceId, Unt
 use crate::text::clean;
 use crate::time::{SwarmTime, Time};
 
-/// JSON keys that a newer pinnace wrote and this version does not know. These keys are written back unchanged.
+/// The JSON keys of a step or a record that have no field of their own, such as those of a deploy by another tool.
 pub type UnknownKeys = Map<String, Value>;
 
 /// One step of a plan. The fields are common to all steps, and `kind` holds the rest.

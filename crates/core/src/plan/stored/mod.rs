@@ -360,7 +360,7 @@ mod tests {
             let step = Step::deserialize(&unit).unwrap();
             let words = step.plain_values();
             assert_eq!(words.as_ref().map(|words| (words.from.as_str(), words.to.as_str())), wanted, "{path}");
-            assert_eq!(Unit::from(&step), Unit::deserialize(&unit).unwrap(), "{path}");
+            assert_eq!(Step::deserialize(json!(step)).unwrap(), step, "{path}");
         }
     }
 }

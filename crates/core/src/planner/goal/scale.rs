@@ -366,7 +366,7 @@ mod tests {
         let up = draft(&world, &to(ReplicaTarget::Count(5)));
         assert!(up.wants.is_empty() && up.plan.findings.is_empty(), "{up:?}");
         let step = &up.plan.steps[0];
-        assert_eq!((up.plan.v, up.plan.kind, step.action), (2, PlanKind::Scale, StepAction::Update));
+        assert_eq!((up.plan.kind, step.action), (PlanKind::Scale, StepAction::Update));
         assert_eq!(
             step.edits(),
             [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]

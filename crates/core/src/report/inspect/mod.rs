@@ -461,7 +461,7 @@ mod tests {
         let text = asked.shown();
         assert!(
         text.contains(
-            "base | debian:12, out of date since 2026-11-19 00:00, 1d ago: the tag now points to @33333333 [Warn]\n   | rebuild the image on debian:12 to update it [Quiet]\n"
+            "base | debian:12, out of date since 2026-11-19 00:00, 1d ago: the tag now points to @33333333 [Warning]\n   | rebuild the image on debian:12 to update it [Quiet]\n"
         ),
         "{text}"
     );
@@ -494,7 +494,7 @@ mod tests {
         mine.files.required.push(crate::image::contract::Glob::path("/lib/*.so").unwrap());
         asked.contract = Some(mine);
         assert_eq!(asked.view().verdict(), Some(ContractVerdict::Kept(false)));
-        assert!(asked.shown().contains("  kept | all rules except those about files, which were not read [Warn]\n"));
+        assert!(asked.shown().contains("  kept | all rules except those about files, which were not read [Warning]\n"));
         assert_eq!(asked.view().wire(false).unwrap().contract.unwrap().kept, None);
 
         let file = |path: &str, kind| FileEntry { path: path.into(), kind, size: 7 };
@@ -538,7 +538,7 @@ mod tests {
             ),
             "{text}"
         );
-        assert!(text.contains("config\n  command | the image has no entry point or command, so a service must set one [Warn]\n  user | root\n"), "{text}");
+        assert!(text.contains("config\n  command | the image has no entry point or command, so a service must set one [Warning]\n  user | root\n"), "{text}");
         assert!(text.contains("platforms\n  linux/amd64 |    30 MB  #2\n"), "{text}");
         // A base from the configuration is queried.
         asked.facts = asked.facts.with_bases(&[("ghcr.io/a/pg".to_owned(), "debian:12".to_owned())].into());

@@ -49,9 +49,9 @@ use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, LiveCont
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::change_page::charted_group;
-use crate::widgets::plan_summary::has_nothing_to_undo;
 use crate::widgets::step_table::StepPlace;
 use crate::widgets::{hint, step_table};
+use pinnace_pages::plan::summary::has_nothing_to_undo;
 
 #[derive(Clone, Debug)]
 pub struct ChangeScreenState {
@@ -294,18 +294,6 @@ impl ShownChange<'_> {
     /// because it may only undo an earlier rollback, or deploy an image that never ran.
     pub(crate) fn returns(&self) -> bool {
         self.plan.is_some_and(|plan| plan.is_rollback() && returns(plan))
-    }
-
-    /// True if the service already needed attention when the change began, according to this console or the plan.
-    pub(crate) fn needed_attention_before(&self, service: &ServiceId) -> bool {
-        if let Some(known) = self.local.and_then(|local| local.unhealthy_before.as_ref()) {
-            return known.contains(service);
-        }
-        let mut steps = self.plan.into_iter().flat_map(|plan| &plan.steps);
-        steps.any(|step| {
-            step.service().is_some_and(|of| of.id == service && of.track_record.failed)
-                || step.forecast().iter().any(|task| task.service_id == *service && task.was_failing)
-        })
     }
 
     /// True if the change is over. From then on, the change accepts no commands, and undoing it takes a new plan.

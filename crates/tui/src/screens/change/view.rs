@@ -17,8 +17,9 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_pages::outcome::aftermath::Aftermath;
+use pinnace_pages::wrap::left;
 use ratatui::Frame;
-use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
@@ -28,14 +29,13 @@ use crate::model::changes::{self, ChangeStage, StopRequest, find};
 use crate::screens::Click;
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::change_page::{ChangePage, WantedLines, charted_group};
-use crate::widgets::line_builder::{LineBuilder, wrapped_lines};
+use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::live_log::LiveLog;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::step_table::{StepPlace, StepTable};
 use crate::widgets::styled_text::styled;
 use crate::widgets::table::Table;
 use crate::widgets::{frame, hint};
-use pinnace_pages::wrap::wrapped;
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
@@ -91,14 +91,14 @@ impl<'a> ChangeView<'a> {
     /// that is left over, so that the borders stay in place as those lines come and go.
     fn lay_out(&self, steps: &StepTable) -> (ChangePage, Pane<'a>) {
         let mut pane = Pane::new(self.model, self.pane_title());
-        pane.lines.extend(self.verdict());
-        pane.lines.extend(self.question());
+        self.verdict(&mut pane);
+        self.question(&mut pane);
         let urgent = pane.lines.len();
 
         let screen = self.screen.at_cursor(self.model);
         let seen = shown(self.model, &screen);
         let selected = seen.as_ref().map(|seen| ChangeView::new(self.model, &screen, seen));
-        let tasks = selected.map_or_default(|selected| selected.add_selected_step(&mut pane.lines));
+        let tasks = selected.map_or_default(|selected| selected.add_selected_step(&mut pane));
         self.add_reminders(&mut pane);
 
         let has_chart = self.charted().is_some();
@@ -133,43 +133,40 @@ impl<'a> ChangeView<'a> {
         if self.screen.group.kind == GroupKind::Nodes { "node" } else { "service" }
     }
 
-    /// Builds the first lines of the pane: the change's outcome or obstacle, and the operator's next step.
-    fn verdict(&self) -> Vec<Line<'static>> {
+    /// Adds the first lines of the pane: the change's outcome or obstacle, and the operator's next step.
+    fn verdict(&self, pane: &mut Pane<'_>) {
         let progress = &self.seen.progress;
-        let mut lines = Vec::new();
         match self.seen.stage {
             Some(ChangeStage::Refused { why, hint }) => {
-                self.say(StyleRole::Failing, &format!("Not started: {why}."), &mut lines);
+                pane.paragraph(StyleRole::Failing, format!("Not started: {why}."));
                 let text = format!("pinnace sent no update; every {} is unchanged.", self.noun());
-                self.say(StyleRole::Text, &text, &mut lines);
+                pane.paragraph(StyleRole::Text, text);
                 if !hint.is_empty() {
-                    self.say(StyleRole::Hint, &hint::text(&hint.into(), self.model, KeyContext::Change), &mut lines);
+                    pane.paragraph(StyleRole::Hint, hint::text(&hint.into(), self.model, KeyContext::Change));
                 }
             }
             Some(ChangeStage::TakingOver { .. }) => {
                 let text = format!("{} …{}", changes::takeover(self.seen.entry), self.waited());
-                self.say(StyleRole::Updating, &text, &mut lines);
+                pane.paragraph(StyleRole::Updating, text);
             }
             _ => {}
         }
         if let Some(why) = &progress.lost {
-            self.say(
+            pane.paragraph(
                 StyleRole::Failing,
-                &format!("Another pinnace process took over this change: {}.", clean(why)),
-                &mut lines,
+                format!("Another pinnace process took over this change: {}.", clean(why)),
             );
-            self.say(
+            pane.paragraph(
                 StyleRole::Hint,
-                &format!(
+                format!(
                     "Press {} to follow it in the history. This console no longer runs the change.",
                     self.model.key(KeyContext::Change, Action::History)
                 ),
-                &mut lines,
             );
         } else if let Some((state, _)) = &progress.ended {
-            self.ended(*state, &mut lines);
+            self.ended(*state, pane);
         } else if self.seen.is_left_open() {
-            self.left_open(&mut lines);
+            self.left_open(pane);
         }
         let is_stopping = matches!(self.seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. }));
         if is_stopping && progress.ended.is_none() && progress.asking.is_none() {
@@ -183,17 +180,16 @@ impl<'a> ChangeView<'a> {
                     "Docker cannot stop partway through {}, and will replace all its tasks.{back}",
                     step.short_name()
                 );
-                self.say(StyleRole::Warning, &text, &mut lines);
+                pane.paragraph(StyleRole::Warning, text);
             }
-            self.say(StyleRole::Waiting, &text, &mut lines);
+            pane.paragraph(StyleRole::Waiting, text);
         }
         if !progress.trouble.is_empty() {
-            self.say(StyleRole::Waiting, &format!("◔ {}", clean(&progress.trouble)), &mut lines);
+            pane.paragraph(StyleRole::Waiting, format!("◔ {}", clean(&progress.trouble)));
         }
         if !progress.awaited.is_empty() {
-            self.say(StyleRole::Waiting, &format!("◔ {}", clean(&progress.awaited)), &mut lines);
+            pane.paragraph(StyleRole::Waiting, format!("◔ {}", clean(&progress.awaited)));
         }
-        lines
     }
 
     /// Formats the time since this console requested the change, with a leading space. Empty during the first second.
@@ -206,22 +202,22 @@ impl<'a> ChangeView<'a> {
 
     /// Describes an unfinished change that does not run in this console: who owns the change, and what each possible
     /// command would do.
-    fn left_open(&self, lines: &mut Vec<Line<'static>>) {
+    fn left_open(&self, pane: &mut Pane<'_>) {
         if let Some(entry) = self.seen.entry {
             let begun = entry.ticket.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
             let (who, more) = changes::holder(entry, &begun.unwrap_or_default());
-            self.say(StyleRole::Waiting, &who, lines);
+            pane.paragraph(StyleRole::Waiting, who);
             if let Some(more) = more.as_ref().filter(|_| !self.seen.is_newer()) {
-                self.say(StyleRole::Text, more, lines);
+                pane.paragraph(StyleRole::Text, more);
             }
         } else if let Some(ChangeStage::Over { text, .. }) = self.seen.stage {
-            self.say(StyleRole::Waiting, &format!("Unfinished: {text}."), lines);
+            pane.paragraph(StyleRole::Waiting, format!("Unfinished: {text}."));
         }
         if self.seen.is_newer() {
-            self.say(StyleRole::Text, "A newer pinnace made this change. Upgrade pinnace to take it over.", lines);
+            pane.paragraph(StyleRole::Text, "A newer pinnace made this change. Upgrade pinnace to take it over.");
         }
-        self.attention_before_resuming(lines);
-        self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], lines);
+        self.add_aftermath(pane, Aftermath::before_resuming);
+        self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], pane);
     }
 
     /// Returns the sentence that presents the executor's question to the operator.
@@ -248,17 +244,16 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Builds the lines of the open question, with the effect of each answer.
-    fn question(&self) -> Vec<Line<'static>> {
-        let mut lines = Vec::new();
+    /// Adds the open question, with the effect of each answer.
+    fn question(&self, pane: &mut Pane<'_>) {
         let Some(question) = self.seen.progress.asking.as_ref().filter(|_| self.seen.is_running()) else {
-            return lines;
+            return;
         };
         let text = self.asked(question);
         let failed =
             matches!(question, Question::Failed { .. } | Question::RollbackFailed | Question::Superseded { .. });
         let sign = if failed { "✖" } else { "?" };
-        self.say(if failed { StyleRole::Failing } else { StyleRole::Waiting }, &format!("{sign} {text}"), &mut lines);
+        pane.paragraph(if failed { StyleRole::Failing } else { StyleRole::Waiting }, format!("{sign} {text}"));
         let progress_of = |at: &usize| self.seen.progress.steps.get(*at);
         let problem = match question {
             Question::Failed { unit } | Question::Superseded { unit } => {
@@ -273,26 +268,19 @@ impl<'a> ChangeView<'a> {
             }
             Question::RollbackFailed | Question::Stopped | Question::StepPause | Question::Held { .. } => None,
         };
-        let edited = match question {
-            Question::Failed { unit } => self.seen.edited.get(unit),
-            _ => None,
-        };
+        // If another tool edited the service, the hint refers to a state that no longer exists.
+        let is_edited = matches!(question, Question::Failed { unit } if self.seen.edited.contains(unit));
         if let Some(Problem { why, hint, .. }) = problem {
-            self.say(StyleRole::Text, &clean(&why), &mut lines);
-            // If another tool edited the service, the hint refers to a state that no longer exists.
-            if edited.is_none() {
-                self.say(StyleRole::Hint, &hint::text(&hint, self.model, KeyContext::Change), &mut lines);
+            pane.paragraph(StyleRole::Text, clean(&why));
+            if !is_edited {
+                pane.paragraph(StyleRole::Hint, hint::text(&hint, self.model, KeyContext::Change));
             }
         }
-        if let Some(unit) = edited {
-            self.edited_since(*unit, &mut lines);
-        }
-        self.attention_before_answer(question, &mut lines);
-        self.choices(question.choices(), &mut lines);
-        lines
+        self.add_aftermath(pane, |aftermath| aftermath.before_answer(question));
+        self.choices(question.choices(), pane);
     }
 
-    fn choices(&self, orders: &[OperatorCommand], lines: &mut Vec<Line<'static>>) {
+    fn choices(&self, orders: &[OperatorCommand], pane: &mut Pane<'_>) {
         for order in orders.iter().filter(|order| is_offered(**order, self.seen)) {
             let action = match order {
                 OperatorCommand::Continue => Action::ContinuePastFailure,
@@ -300,16 +288,8 @@ impl<'a> ChangeView<'a> {
                 _ => Action::ResumeKeep,
             };
             let key = self.model.config.keymap.keys_for(KeyContext::Change, action).map(ToString::to_string);
-            let mut first = Some(key.unwrap_or_default());
-            for piece in wrapped(&describe(*order, self.seen), self.room.saturating_sub(6)) {
-                let mut pen = self.pen();
-                pen.gap(2).column(StyleRole::Key, &first.take().unwrap_or_default(), 3).put(StyleRole::Text, &piece);
-                lines.push(pen.line());
-            }
+            let lead = styled(StyleRole::Key, format!("  {}", left(&key.unwrap_or_default(), 3)));
+            pane.hanging(&lead, &styled(StyleRole::Text, describe(*order, self.seen)));
         }
-    }
-
-    fn say(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        lines.extend(wrapped_lines(self.model.theme(), self.room, 0, role, text));
     }
 }

@@ -4,14 +4,14 @@ use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
-use pinnace_pages::{Input, Text, Tone, history};
+use pinnace_pages::{Doc, Input, Text, Tone, history};
 use ratatui::Frame;
 
 use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;
 use crate::model::{Model, ago_in_words};
 use crate::screens::history::{HistoryRow, HistoryState, items, panes};
-use crate::widgets::pane::{Pane, Title, labelled};
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{dotted, styled, themed};
 use crate::widgets::table::{Row, Table};
 use crate::widgets::{frame, symbols, timeline_table};
@@ -109,9 +109,9 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     pane.paragraph(StyleRole::Text, entry.describe_at(model.offset));
     let Some(change) = entry.change() else { return pane };
     let labels = &change.ticket.labels;
-    let reason = Some(clean(&labels.why)).filter(|why| !why.is_empty());
-    pane.facts(
-        &[labelled("reason", StyleRole::Text, reason), labelled("cause", StyleRole::Text, labels.cause())].concat(),
-    );
+    let mut doc = Doc::default();
+    doc.fact("reason", Some(&labels.why).filter(|why| !why.is_empty()));
+    doc.fact("cause", labels.cause());
+    pane.doc(&doc);
     pane
 }

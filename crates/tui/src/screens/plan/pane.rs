@@ -4,15 +4,13 @@
 use std::ops::Range;
 
 use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::history::describe;
-use pinnace_core::plan::{Detail, ImageStep, Impact, Plan, Rank, Step};
-use pinnace_core::reference::{ImageRef, without_digest};
+use pinnace_core::plan::{Detail, Impact, Plan, Rank, Step};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::{GroupKind, Naming};
-use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{first_names, plural};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence;
+use pinnace_core::text::{grouped_as_met, sentence};
+use pinnace_pages::plan::step::{self, Shown};
 
 use super::readiness::is_blocked;
 use super::{AcknowledgementState, PlanState, options, pin_changes, status};
@@ -21,8 +19,8 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::widgets::finding;
-use crate::widgets::pane::{LabelledText, Pane, Title};
-use crate::widgets::step_table::{StepPlace, StepStatus};
+use crate::widgets::pane::{Pane, Title};
+use crate::widgets::step_table::StepPlace;
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 
 pub(super) struct PlanPane<'a> {
@@ -58,8 +56,9 @@ impl<'a> PlanPane<'a> {
         add_risks(&mut page.pane, model, screen);
         page.urgent_lines = page.pane.lines.len();
 
-        if let Some(step) = step {
-            add_step(&mut page.pane, model, screen, step, is_origin_shown);
+        if let Some(at) = step.and_then(|step| screen.shown.plan.steps.element_offset(step)) {
+            let shown = Shown { is_unfolded: screen.unfolded.contains(&at), has_origin: is_origin_shown };
+            page.pane.doc(&step::build(&screen.as_if_unblocked(), at, shown, model.now));
         }
         page.add_findings(model, screen, |finding| finding.severity == Severity::Info);
         for note in notes(model, screen) {
@@ -160,7 +159,7 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
             [step] if screen.has_others() => clean(&step.name),
             _ => String::new(),
         };
-        let notes = plan.document(Detail::Brief, Naming::Short).notes.into_iter();
+        let notes = plan.shared_notes(Detail::Brief, Naming::Short).into_iter();
         let notes = notes.filter(|note| note.rank == Rank::Risk && note.impact != Some(Impact::Down));
         risks.extend(notes.map(|note| (note.text, subject.clone())));
     }
@@ -173,66 +172,6 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
         };
         pane.item(StyleRole::Waiting, "!", &styled(StyleRole::Waiting, text));
     }
-}
-
-/// Adds the details of a step that its table row does not show. An unfolded step lists all its reasons and effects.
-fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step, is_origin_shown: bool) {
-    let plan = screen.as_if_unblocked();
-    let document = plan.document(Detail::Brief, Naming::Short);
-    let Some(at) = screen.shown.plan.steps.iter().position(|own| std::ptr::eq(own, step)) else { return };
-    let entry = &document.steps[at];
-    for line in document.opening.iter().chain(&entry.prelude) {
-        pane.paragraph(StyleRole::Accent, line);
-    }
-    let mut facts = Vec::new();
-    for line in &entry.forecast {
-        // Do not repeat a reason that a warning above already gives.
-        let is_said = plan.findings.iter().any(|finding| finding.message == line.why);
-        let why = if line.why.is_empty() || is_said { String::new() } else { format!(": {}", line.why) };
-        let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
-        facts.push(LabelledText::new(line.fate, role, format!("{}{why}", line.tasks)));
-    }
-
-    let is_unfolded = screen.unfolded.contains(&at);
-    for note in &entry.step.notes {
-        let role = match note.rank {
-            Rank::Reason if is_unfolded || !entry.step.action.is_active() => StyleRole::Text,
-            // A blocked step has no effect.
-            _ if !entry.step.action.is_active() => continue,
-            Rank::Info => StyleRole::Text,
-            Rank::Detail
-                if is_unfolded
-                    || (note.code == "restarts" && !StepStatus::counts_tasks(step))
-                    || step.rolling_note().is_some_and(|own| own.code == note.code) =>
-            {
-                StyleRole::Dim
-            }
-            _ => continue,
-        };
-        let label = if note.rank == Rank::Reason { "why" } else { "note" };
-        let is_repeated = facts.iter().rfind(|fact| !fact.label.is_empty()).is_some_and(|fact| fact.label == label);
-        facts.push(LabelledText::new(if is_repeated { "" } else { label }, role, clean(&note.text)));
-    }
-    if let Some(lands) = step.notable_candidate_nodes().filter(|_| is_unfolded && entry.step.action.is_active()) {
-        facts.push(LabelledText::new("nodes", StyleRole::Dim, clean(&describe(lands, model.now))));
-    }
-    if let Some(ImageStep { from, to, .. }) = step.image() {
-        let shared = step.difference().filter(|difference| !difference.name.is_empty() && !is_unfolded);
-        let has_tag = |image: &str| ImageRef::parse(image).is_ok_and(|image| image.tag.is_some());
-        let whole = |image: &str| clean(if is_unfolded || !has_tag(image) { image } else { without_digest(image) });
-        let images = match shared {
-            _ if from.image == to.image => vec![("image", whole(&to.image))],
-            // The table already shows the new tag.
-            Some(difference) => {
-                let repository = ImageRef::parse(&to.image).map_or_default(|image| clean(image.repository()));
-                let origin = (!is_origin_shown).then_some(("was", difference.from));
-                [("image", repository)].into_iter().chain(origin).collect()
-            }
-            None => vec![("image", whole(&to.image)), ("was", whole(&from.image))],
-        };
-        facts.extend(images.into_iter().map(|(label, image)| LabelledText::new(label, StyleRole::Dim, image)));
-    }
-    pane.facts(&facts);
 }
 
 /// Lists notes about the plans as a whole: the options, the pins, the reason, and the protection of the cluster.

@@ -2,13 +2,14 @@
 //! happened.
 
 use pinnace_core::plan::Plan;
+use pinnace_pages::plan::failures::Failures;
 
 use super::PlanState;
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::model::failures::Failures;
 use crate::widgets::plan_summary::{self, PlanSummary};
+use crate::widgets::styled_text::themed;
 
 pub(super) fn of(model: &Model, screen: &PlanState) -> PlanSummary {
     let (mut failures, mut down) = (Failures::default(), Vec::new());
@@ -30,7 +31,7 @@ pub(super) fn of(model: &Model, screen: &PlanState) -> PlanSummary {
     let how =
         vec![(StyleRole::Text, when.to_owned()), (StyleRole::Key, model.key(KeyContext::Change, Action::Rollback))];
     PlanSummary {
-        impact: plan_summary::impact(&plans, &down),
+        impact: themed(&pinnace_pages::plan::summary::impact(&plans, &down)),
         fixes: plan_summary::failing(model, &failures, ["is failing", "are failing"]),
         undo: plan_summary::undo(&plans, how),
     }

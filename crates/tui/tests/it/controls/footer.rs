@@ -17,8 +17,7 @@ fn footer(state: &State) -> String {
 
 #[test]
 fn the_target_of_a_rollback_is_named_whole_or_not_at_all() {
-    for (width, expected) in [(80, "R roll back  I image"), (120, "R roll back to 17.9-spock5.0.6-standard-2  I image")]
-    {
+    for (width, expected) in [(80, "R roll back  l logs"), (120, "R roll back to 17.9-spock5.0.6-standard-2  l logs")] {
         let footer = footer(&scenario::night(width, 24));
         assert!(footer.starts_with(expected), "{width}: {footer}");
     }
@@ -78,7 +77,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     let drained = "no suitable node (1 node not available for new tasks)";
     let mut state = without_node(drained, six_nodes());
     let text = footer(&state);
-    assert!(text.starts_with("o change node wrk-3  W why  R roll back to"), "{text}");
+    assert!(text.starts_with("o change node wrk-3  W why  l logs  R roll back to"), "{text}");
     for keys in ["o enter", "esc W o enter"] {
         press(&mut state, keys);
         let Some(OpenScreen::Plan(plan)) = state.screens.last() else {
@@ -90,10 +89,10 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     let mut nodes = six_nodes();
     nodes.truncate(4);
     let full = footer(&without_node("no suitable node (insufficient resources on 4 nodes)", nodes.clone()));
-    assert!(full.starts_with("W why  R roll back to"), "{full}");
+    assert!(full.starts_with("W why  l logs  R roll back to"), "{full}");
     // If the image does not support the nodes' platform, the fix is a different image.
     let foreign = footer(&without_node("no suitable node (unsupported platform on 4 nodes)", nodes));
-    assert!(foreign.starts_with("R roll back to"), "{foreign}");
+    assert!(foreign.starts_with("W why") && foreign.contains("R roll back to"), "{foreign}");
 }
 
 #[test]

@@ -103,7 +103,7 @@ fn a_node_says_who_drained_it_and_whether_it_can_be_stopped() {
     observe(&mut state, drained_by_ann(vec![stopping]));
     let shown = text(&state);
     for part in
-        ["drained 2h ago by ann: replace disk", "not yet: tasks are still stopping", "press o to activate the node"]
+        ["drained 2h ago by ann: replace disk", "not yet: tasks are still stopping", "o  Let the node accept tasks"]
     {
         assert!(shown.contains(part), "{part}: {shown}");
     }
@@ -229,7 +229,10 @@ fn an_unfinished_change_of_nodes_is_opened_from_a_node() {
     }
     observe(&mut state, seen);
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("is unfinished; press h to open it") && text.contains("h history (open change)"), "{text}");
+    assert!(
+        text.contains("h  A change to swarm/nodes is unfinished") && text.contains("h history (open change)"),
+        "{text}"
+    );
     press(&mut state, "h");
     assert!(matches!(state.screens.last(), Some(OpenScreen::Change(_))));
 }

@@ -484,7 +484,7 @@ mod tests {
         let (web, job) = (service("web", 1, |_| ()), service("job", 0, |one| one.mode = ServiceMode::ReplicatedJob(1)));
         let mut world = world(&[(web.clone(), &["a"]), (job.clone(), &[])]);
         let before = planned(&world, &["a"], NodeAction::Drain).plan;
-        assert_eq!((before.v, before.kind), (2, PlanKind::Nodes));
+        assert_eq!(before.kind, PlanKind::Nodes);
         edit(&mut world, &web, |tasks| tasks[0].id = "successor".into());
         assert_eq!(moved(&before, &planned(&world, &["a"], NodeAction::Drain).plan, &world), None);
         edit(&mut world, &web, |tasks| {

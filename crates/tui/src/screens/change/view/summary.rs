@@ -13,11 +13,12 @@ use super::ChangeView;
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::changes::ChangeStage;
-use crate::model::failures::{FailingService, Failures, error_of, is_failing};
 use crate::model::unavailable::Unavailable;
 use crate::screens::Screen as _;
-use crate::widgets::plan_summary::{self, NAMED, PlanSummary, fits, quoting, with_verb};
+use crate::widgets::plan_summary::{self, PlanSummary, fits, quoting};
 use crate::widgets::styled_text::{StyledText, styled};
+use pinnace_pages::plan::failures::{FailingService, Failures, error_of, is_failing};
+use pinnace_pages::plan::summary::{NAMED, with_verb};
 
 /// The state of a service that was failing before the change, ordered from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

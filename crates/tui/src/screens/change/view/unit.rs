@@ -5,7 +5,6 @@ use std::time::Duration;
 use pinnace_core::change::{Question, StepProgress, TaskLine};
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::plan::{Step, StepState, TaskWords};
-use pinnace_core::reference::image_at;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::problem::Problem;
@@ -13,6 +12,8 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 use pinnace_core::time::age;
 use pinnace_core::timeline::RepairWatch;
+use pinnace_pages::outcome::aftermath;
+use pinnace_pages::wrap::{middle, right};
 use ratatui::text::Line;
 
 use crate::action::KeyContext;
@@ -20,8 +21,8 @@ use crate::config::StyleRole;
 use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::ChangeView;
 use crate::widgets::hint;
-use crate::widgets::line_builder::plain_line;
-use pinnace_pages::wrap::{middle, right};
+use crate::widgets::pane::{Pane, Title};
+use crate::widgets::styled_text::styled;
 
 /// The maximum number of log lines shown for a task that was still running when its step failed.
 const QUOTED_LINES: usize = 4;
@@ -29,9 +30,9 @@ const QUOTED_LINES: usize = 4;
 const MOST_TASKS: usize = 8;
 
 impl ChangeView<'_> {
-    /// Adds the selected step's notes and failure to `lines`. The live task lines change constantly, so they are
+    /// Adds the selected step's notes and failure to the pane. The live task lines change constantly, so they are
     /// returned separately and do not affect the layout.
-    pub(super) fn add_selected_step(&self, lines: &mut Vec<Line<'static>>) -> Vec<Line<'static>> {
+    pub(super) fn add_selected_step(&self, pane: &mut Pane<'_>) -> Vec<Line<'static>> {
         let at = self.screen.selected_step(self.seen).unwrap_or(0);
         let mut tasks = Vec::new();
         let Some(step) = self.seen.progress.steps.get(at) else { return tasks };
@@ -40,55 +41,56 @@ impl ChangeView<'_> {
         let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.comparison_query()?);
         let comparison = step.comparison.as_ref().or_else(asked).filter(|_| self.seen.is_held(step));
         if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
-            self.say(StyleRole::Text, &format!("Checked: {checked}."), lines);
-            step.doubt.iter().for_each(|doubt| self.say(StyleRole::Warning, doubt, lines));
+            pane.paragraph(StyleRole::Text, format!("Checked: {checked}."));
+            step.doubt.iter().for_each(|doubt| pane.paragraph(StyleRole::Warning, doubt));
         } else if let Some(watch) = step.watch.filter(|_| step.state == StepState::Updating) {
-            self.say(StyleRole::Dim, &RepairWatch::describe(watch), lines);
+            pane.paragraph(StyleRole::Dim, RepairWatch::describe(watch));
         }
         if word.is_some()
             && !step.is_too_early()
             && comparison.is_none()
-            && let Some(now) = planned.and_then(|planned| self.present(planned))
+            && let Some(now) =
+                planned.and_then(|planned| aftermath::present(&self.model.clusters[self.screen.cluster].world, planned))
         {
-            self.say(StyleRole::Text, &now, lines);
+            pane.paragraph(StyleRole::Text, now);
         }
         for note in &step.notes {
             let note = hint::clause(note, self.model, KeyContext::Change);
-            self.say(StyleRole::Waiting, &format!("note: {note}"), lines);
+            pane.paragraph(StyleRole::Waiting, format!("note: {note}"));
         }
         if let Some(Problem { why, hint, .. }) = &step.failure
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
         {
-            self.say(StyleRole::Failing, &clean(why), lines);
-            self.say(StyleRole::Hint, &hint::text(hint, self.model, KeyContext::Change), lines);
+            pane.paragraph(StyleRole::Failing, clean(why));
+            pane.paragraph(StyleRole::Hint, hint::text(hint, self.model, KeyContext::Change));
         }
         for line in step.log.iter().filter(|_| step.failure.is_some()).rev().take(1) {
-            self.say(StyleRole::Dim, &format!("control plane: {}", clean(line)), lines);
+            pane.paragraph(StyleRole::Dim, format!("control plane: {}", clean(line)));
         }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("canary's log: {line}")));
             for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
-                lines.push(plain_line(self.model.theme(), self.room, 0, role, &text));
+                pane.line(&styled(role, text));
             }
         } else if step.ended.is_none() {
             tasks = self.in_work(at, step);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| failed.unit == at) {
             if step.failure.is_some() {
-                self.cause(planned, lines);
+                self.cause(planned, pane);
             }
-            self.failed_task(failed, lines);
+            self.failed_task(failed, pane);
         } else {
             for line in &step.output[step.output.len().saturating_sub(QUOTED_LINES)..] {
                 let role = if line.is_error { StyleRole::Failing } else { StyleRole::Dim };
-                self.say(role, &format!("log: {}", line.text), lines);
+                pane.paragraph(role, format!("log: {}", line.text));
             }
         }
         tasks
     }
 
     /// Adds the error from the service's log and the most likely cause. Adds nothing if the group has a newer change.
-    fn cause(&self, planned: Option<&Step>, lines: &mut Vec<Line<'static>>) {
+    fn cause(&self, planned: Option<&Step>, pane: &mut Pane<'_>) {
         let cluster_state = &self.model.clusters[self.screen.cluster];
         let newest = cluster_state.world.history(&self.screen.group).newest_first().next();
         let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.ticket.seq == newest.ticket.seq);
@@ -96,36 +98,27 @@ impl ChangeView<'_> {
             && let Some(service) = planned.and_then(|step| cluster_state.world.services.get(step.service()?.id))
             && let Some(found) = ServiceReport::of(&cluster_state.world, &cluster_state.facts, service).diagnosis
         {
-            if let Some(words) = &found.last_words {
-                self.say(
-                    StyleRole::Failing,
-                    &format!("{}: {words}", if found.quotes_error { "error" } else { "last output" }),
-                    lines,
-                );
-            }
-            if let Some(first) = found.suspects.first() {
-                self.say(StyleRole::Text, &first.headline(), lines);
-            }
+            pane.doc(&aftermath::cause(&found));
         }
     }
 
     /// Adds the last log lines of the first task that failed.
-    fn failed_task(&self, failed: &FailedTaskLog, lines: &mut Vec<Line<'static>>) {
+    fn failed_task(&self, failed: &FailedTaskLog, pane: &mut Pane<'_>) {
         let name = &failed.name;
         let failed_first = if failed.is_first { "failed first" } else { "failed" };
         let entries = match &failed.lines {
-            None => return self.say(StyleRole::Dim, &format!("reading the log of {name} …"), lines),
+            None => return pane.paragraph(StyleRole::Dim, format!("reading the log of {name} …")),
             Some(Err(why)) => {
                 let error = if failed.error.is_empty() { "failed" } else { &failed.error };
-                self.say(StyleRole::Text, &format!("{name}: {error}"), lines);
-                return self.say(StyleRole::Waiting, &format!("cannot read the task's log: {}", clean(why)), lines);
+                pane.paragraph(StyleRole::Text, format!("{name}: {error}"));
+                return pane.paragraph(StyleRole::Waiting, format!("cannot read the task's log: {}", clean(why)));
             }
             Some(Ok(entries)) if entries.is_empty() => {
-                return self.say(StyleRole::Dim, &format!("{name} {failed_first}, and wrote no log"), lines);
+                return pane.paragraph(StyleRole::Dim, format!("{name} {failed_first}, and wrote no log"));
             }
             Some(Ok(entries)) => entries,
         };
-        self.say(StyleRole::Dim, &format!("{name} {failed_first}; last log lines:"), lines);
+        pane.paragraph(StyleRole::Dim, format!("{name} {failed_first}; last log lines:"));
         let most = if self.model.size.height < 30 { 4 } else { 10 };
         for entry in entries.iter().skip(entries.len().saturating_sub(most)) {
             let mut pen = self.pen();
@@ -133,36 +126,23 @@ impl ChangeView<'_> {
             pen.column(StyleRole::Dim, &clock, 9);
             let mark = if entry.origin == LogOrigin::Out { "  " } else { "! " };
             pen.put(StyleRole::Waiting, mark).put(StyleRole::Text, entry.text.as_str());
-            lines.push(pen.line());
+            pane.lines.push(pen.line());
         }
-    }
-
-    /// Describes the current image, update status and task count of a step's service. Returns `None` for a node step.
-    pub(super) fn present(&self, planned: &Step) -> Option<String> {
-        let world = &self.model.clusters[self.screen.cluster].world;
-        let service = world.services.get(planned.service()?.id)?;
-        let update = service.update.as_ref().map(|update| match clean(&update.message) {
-            text if text.is_empty() => format!("update {}", update.state),
-            text => text,
-        });
-        let update = update.map_or_default(|text| format!(" · Docker: {text}"));
-        let tasks = world.health(&service.id).map(|health| format!(" · {}/{} running", health.fresh, health.desired));
-        Some(format!("now on {}{update}{}", image_at(service.image()), tasks.unwrap_or_default()))
     }
 
     /// Lists the live details of a running step: what the step waits for, Docker's update status, and the tasks.
     fn in_work(&self, at: usize, unit: &StepProgress) -> Vec<Line<'static>> {
-        let mut lines = Vec::new();
+        let mut pane = Pane::new(self.model, Title::default());
         // An open question or the summary may show this text already.
         if let Some(wait) = &unit.wait
             && self.seen.progress.asking != Some(Question::Stuck { unit: at })
             && self.awaited().is_none()
         {
-            self.say(StyleRole::Text, &sentence::statement(&clean(&wait.to_string())), &mut lines);
+            pane.paragraph(StyleRole::Text, sentence::statement(&clean(&wait.to_string())));
         }
         // Docker reports this message throughout every ordinary update.
         if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
-            self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), &mut lines);
+            pane.paragraph(StyleRole::Dim, format!("Docker: {}", clean(&unit.update)));
         }
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // Tasks that ended before the step began are unrelated to the step.
@@ -173,15 +153,15 @@ impl ChangeView<'_> {
             // A rollback keeps the tasks that the update had not reached. The two times come from different clocks.
             let before = task.since.zip(began).map(|(since, began)| began.since(since));
             let is_kept = !task.is_over() && before.is_some_and(|before| before > CLOCK_DIFFERENCE);
-            lines.push(match self.with_node_down(task) {
+            pane.lines.push(match self.with_node_down(task) {
                 Some(lost) => self.task(&lost, TaskWords { target: "", other: "" }),
                 None => self.task(task, if is_kept { TaskWords { target: "stays", ..marks } } else { marks }),
             });
         }
         if tasks.next().is_some() {
-            self.say(StyleRole::Dim, "and more tasks", &mut lines);
+            pane.paragraph(StyleRole::Dim, "and more tasks");
         }
-        lines
+        pane.lines
     }
 
     /// Returns a copy of the task with an unknown state if the task's node is down. Docker would keep showing the last

@@ -1,80 +1,62 @@
 //! The rollback candidates of a service, as `pinnace history SERVICE` lists them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::{
     CandidateSource, ImageRunOutcome, ListedRevision, OFFERED_TAGS, Pullable, RollbackCandidate, date_queries, earlier,
-    newest_first, queries, revision_list, wants_of,
+    newest_first, revision_list, wants_of,
 };
-use pinnace_core::image::registry::{Build, FEW_PULLS, Facts, builds_without_shared_commits};
-use pinnace_core::plan::SpecImage;
+use pinnace_core::image::registry::{Build, FEW_PULLS, FactQuery, builds_without_shared_commits};
+use pinnace_core::plan::{Detail, SpecImage};
 use pinnace_core::reference::commit::commit_in;
 use pinnace_core::reference::{Digest, ImageRef, digest_of, short_named};
-use pinnace_core::swarm::{GroupKey, Naming};
+use pinnace_core::swarm::{Naming, Service};
 use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
-use pinnace_core::world::World;
-use pinnace_pages::{Doc, Fit, Table, Text, Tone, signs};
 
-use crate::cli::Failure;
-use crate::cli::connect::session::Session;
+use crate::{Doc, Fit, Input, Table, Text, Tone, signs};
 
-/// The number of candidates, newest first, that are looked up in their registry.
-const LOOKED_UP: usize = 20;
+/// The numbers of candidates, newest first, that are looked up in their registry. The first few show whether the
+/// registry limits pulls.
+pub const LOOKED_UP: [usize; 2] = [FEW_PULLS, 20];
 /// The maximum number of differing spec parts that a revision's note lists.
 const NAMED_PARTS: usize = 4;
 
 /// The versions that a service can be rolled back to. Images that ran come first, then other images from the service's
 /// history, then immutable tags.
-#[derive(Default)]
-pub struct Candidates {
+pub struct Candidates<'a> {
     /// One candidate per image.
     images: Vec<RollbackCandidate>,
     /// The rows of the table: one per revision, plus one for each image that has no known revision.
     rows: Vec<RollbackCandidate>,
-    facts: Facts,
+    input: Input<'a>,
     /// The build time and commit of each image, keyed by image reference.
     builds: BTreeMap<String, Build>,
 }
 
-impl Candidates {
-    /// Reads the rollback candidates of the service `name`, and looks up the first `LOOKED_UP` images in their
-    /// registry. The result is empty for an unknown service.
-    pub async fn read(session: &Session, world: &mut World, group: &GroupKey, name: &str) -> Result<Self, Failure> {
-        let Some(service) = world.members(group).find(|service| service.name == name).cloned() else {
-            return Ok(Self::default());
-        };
-        let mut facts = session.facts();
-        let unread = queries(world, group, &service, &facts);
-        session.cluster.learn(world, &mut facts, |_, _| unread.clone()).await?;
-        let now = session.cluster.docker.clock().now();
-        let list = |world: &World, facts: &Facts| earlier(world, &service, facts, now);
-        // Look up only a few images first, to learn whether the registry limits pulls.
-        for most in [FEW_PULLS, LOOKED_UP] {
-            let asked = |facts: &Facts| {
-                let rows = list(world, facts).into_iter().take(most).enumerate();
-                let rows = rows.filter(|(at, row)| *at < FEW_PULLS || !facts.counts_pulls(&row.editable_fields.image));
-                // Commit tags that the service never had are shown only with `--verbose`, and are not worth a pull.
-                let is_wanted = |candidate: &RollbackCandidate| {
-                    let is_commit = ImageRef::parse(&candidate.editable_fields.image)
-                        .is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
-                    candidate.source != CandidateSource::Registry || !is_commit
-                };
-                rows.filter(|(_, row)| is_wanted(row)).flat_map(|(_, row)| wants_of(&row, facts)).collect()
-            };
-            session.cluster.look_up(&mut facts, asked).await;
-        }
-        if session.is_verbose {
-            session.cluster.look_up(&mut facts, |facts| date_queries(&service, facts)).await;
-        }
-        let images = list(world, &facts);
-        let builds = builds_without_shared_commits(
-            images.iter().map(|candidate| candidate.editable_fields.image.as_str()),
-            &facts,
-        );
-        Ok(Self { images, rows: revision_list(world, &service, &facts, now), facts, builds })
+/// Returns the registry lookups for the `most` newest candidates.
+pub fn lookups(input: &Input<'_>, service: &Service, most: usize) -> BTreeSet<FactQuery> {
+    let facts = input.facts;
+    let is_wanted = |(at, row): &(usize, RollbackCandidate)| {
+        let image = &row.editable_fields.image;
+        // Commit tags that the service never had are shown only with `--verbose`, and are not worth a pull.
+        let is_commit = ImageRef::parse(image).is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
+        (*at < FEW_PULLS || !facts.counts_pulls(image)) && !(is_commit && row.source == CandidateSource::Registry)
+    };
+    let rows = earlier(input.world, service, facts, input.now).into_iter().take(most).enumerate();
+    let dates = (input.detail == Detail::Full && most > FEW_PULLS).then(|| date_queries(service, facts));
+    rows.filter(is_wanted).flat_map(|(_, row)| wants_of(&row, facts)).chain(dates.into_iter().flatten()).collect()
+}
+
+impl<'a> Candidates<'a> {
+    pub fn of(input: &Input<'a>, service: &Service) -> Self {
+        let Input { world, facts, now, .. } = *input;
+        let images = earlier(world, service, facts, now);
+        let references = images.iter().map(|candidate| candidate.editable_fields.image.as_str());
+        let builds = builds_without_shared_commits(references, facts);
+        Self { images, rows: revision_list(world, service, facts, now), input: *input, builds }
     }
 
     pub fn images(&self) -> Vec<HistoryCandidate> {
@@ -99,9 +81,9 @@ impl Candidates {
 
     /// Adds the table of rollback candidates to `document`. Tags that the service never had are only counted, except
     /// with `--verbose`.
-    pub fn add(&self, document: &mut Doc, session: &Session, service: &str) {
-        let now = session.cluster.docker.clock().now();
-        let is_listed = |row: &&RollbackCandidate| session.is_verbose || row.source != CandidateSource::Registry;
+    pub fn add(&self, document: &mut Doc, service: &str) {
+        let is_verbose = self.input.detail == Detail::Full;
+        let is_listed = |row: &&RollbackCandidate| is_verbose || row.source != CandidateSource::Registry;
         let has_revisions =
             self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.other_parts.is_some()));
         let columns = [
@@ -114,19 +96,19 @@ impl Candidates {
             ("NOTES", Fit::Wrap),
         ];
         let mut table = Table::new(0, &columns);
-        let ago = |at: Option<Time>| at.map_or_default(|at| format!("{} ago", age(now.since(at))));
+        let ago = |at: Option<Time>| at.map_or_default(|at| self.input.ago(at));
         for row in newest_first(self.rows.clone()).iter().filter(is_listed) {
             let HistoryCandidate { commit, built, .. } = self.image(row);
-            let revision = row.copy.revision().filter(|_| has_revisions || session.is_verbose);
+            let revision = row.copy.revision().filter(|_| has_revisions || is_verbose);
             let last = ago(row.last.filter(|_| row.source != CandidateSource::Registry));
             table.row([
-                self.name(row, session).into(),
+                self.name(row).into(),
                 revision.map_or_default(|revision| revision.id.as_str()).into(),
                 commit.unwrap_or_default().into(),
                 ago(built).into(),
                 if row.is_now { Tone::Strong.of("now") } else { last.into() },
                 result(row),
-                self.notes(row, session.is_verbose).into(),
+                self.notes(row, is_verbose).into(),
             ]);
         }
         if table.is_empty() {
@@ -156,7 +138,7 @@ impl Candidates {
     }
 
     fn image(&self, candidate: &RollbackCandidate) -> HistoryCandidate {
-        let pullable = Pullable::of(&self.facts, &candidate.editable_fields.image);
+        let pullable = Pullable::of(self.input.facts, &candidate.editable_fields.image);
         let build = candidate.build(&self.builds);
         let tag =
             ImageRef::parse(&candidate.editable_fields.image).ok().and_then(|image| image.tag).unwrap_or_default();
@@ -177,7 +159,7 @@ impl Candidates {
 
     /// Formats a candidate's image for the table. The short form includes the digest only if two builds share the same
     /// tag.
-    fn name(&self, row: &RollbackCandidate, session: &Session) -> String {
+    fn name(&self, row: &RollbackCandidate) -> String {
         let image = &row.editable_fields.image;
         let name = short_named(image);
         let is_shared = self
@@ -185,7 +167,9 @@ impl Candidates {
             .iter()
             .any(|other| other.editable_fields.image != *image && short_named(&other.editable_fields.image) == name);
         match digest_of(image) {
-            _ if session.is_verbose || session.out.naming() == Naming::Full => signs::with_short_digest(image),
+            _ if self.input.detail == Detail::Full || self.input.naming == Naming::Full => {
+                signs::with_short_digest(image)
+            }
             Some(digest) if is_shared => format!("{name}@{}", digest.short()),
             _ => name,
         }
@@ -197,7 +181,7 @@ impl Candidates {
         if candidate.image.digest.is_none() && Digest::parse(&row.editable_fields.image).is_none() {
             notes.push("no digest".to_owned());
         }
-        if is_verbose || Pullable::of(&self.facts, &row.editable_fields.image) == Pullable::Gone {
+        if is_verbose || Pullable::of(self.input.facts, &row.editable_fields.image) == Pullable::Gone {
             notes.push(format!("registry: {}", candidate.available));
         }
         if is_verbose && !candidate.nodes.is_empty() {

@@ -1,11 +1,17 @@
 //! The page of a change that has ended: the result for each service, and the effects on the others.
+//!
+//! `ending` has the verdict and the hints that close the page. `aftermath` describes the present state of the change's
+//! services, for as long as the console shows the change.
+
+pub mod aftermath;
+pub mod ending;
 
 use std::collections::BTreeMap;
 
 use pinnace_core::change::{NewsKind, Progress, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::plan::{Plan, Step, StepState};
-use pinnace_core::report::outcome::{Verdict, effect_lines};
+use pinnace_core::report::outcome::{Outcome, Verdict, effect_lines};
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
@@ -18,11 +24,17 @@ const NAMED: usize = 6;
 pub struct Ended<'a> {
     pub plan: &'a Plan,
     pub progress: &'a Progress,
-    pub verdict: Verdict,
+    pub outcome: &'a Outcome,
     /// The diagnosis of each failed service, with the service's name.
     pub diagnoses: &'a [(String, Diagnosis)],
     /// The names of the services that the change created.
     pub created: &'a [String],
+}
+
+impl Ended<'_> {
+    fn diagnosis(&self, step: &Step) -> Option<&Diagnosis> {
+        self.diagnoses.iter().find(|(name, _)| *name == step.name).map(|(_, found)| found)
+    }
 }
 
 /// Lists the services that failed, with their errors. Unless the progress `is_logged` above, the other
@@ -36,7 +48,7 @@ pub fn build(result: &Ended<'_>, naming: Naming, is_logged: bool) -> Doc {
             Tone::Bad.of("  ✖ "),
             Tone::Strong.of(step.named(naming) + ": ") + Tone::Plain.prose(&failure.why),
         );
-        let diagnosis = result.diagnoses.iter().find(|(name, _)| *name == step.name).map(|(_, found)| found);
+        let diagnosis = result.diagnosis(step);
         // If the service still fails after the rollback, the diagnosis describes the restored revision, which may have
         // a different error.
         let fails_again = progress.state == StepState::RolledBack
@@ -68,10 +80,12 @@ pub fn build(result: &Ended<'_>, naming: Naming, is_logged: bool) -> Doc {
         }
     }
     add_effects(&mut doc, &result.progress.effects, |service| result.plan.name_service(service, naming));
-    if result.verdict == Verdict::Done {
+    if result.outcome.verdict == Verdict::Done {
         explain_pass(&mut doc, &result.progress.effects);
     }
-    if !result.created.is_empty() && matches!(result.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone) {
+    if !result.created.is_empty()
+        && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)
+    {
         doc.paragraph(
             Tone::Warning.of("  ! "),
             format!("created by this deploy and not removed: {}", result.created.join(", ")),

@@ -1,5 +1,7 @@
 //! The page of changes and events, newest first.
 
+pub mod candidates;
+
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::{ChangeEntry, operator_name};
 use pinnace_core::plan::{Detail, ImageStep, SpecImage, Step, StepState};
@@ -25,7 +27,9 @@ pub fn build(input: &Input<'_>, entries: &[HistoryEntry<'_>], all: &HistoryOutpu
             // The row already describes a single step.
             let is_in_row = matches!(&change.units[..], [only] if only.outcome == change.outcome);
             let lines = details(input, &change, service, !is_in_row || input.detail == Detail::Full);
-            lines.into_iter().for_each(|line| table.below(line));
+            for line in lines {
+                table.below(line);
+            }
         }
     }
     doc.table(table);
@@ -33,7 +37,9 @@ pub fn build(input: &Input<'_>, entries: &[HistoryEntry<'_>], all: &HistoryOutpu
     let mut table = Table::of(columns(), []);
     for change in &all.local_only {
         table.row([when(input, change.at), change.id.as_str().into(), result(&change.outcome), (&change.group).into()]);
-        details(input, change, service, true).into_iter().for_each(|line| table.below(line));
+        for line in details(input, change, service, true) {
+            table.below(line);
+        }
     }
     if !table.is_empty() {
         doc.title("Changes recorded only on this machine");

@@ -33,14 +33,16 @@ pub struct FailingService {
 }
 
 impl Failures {
-    pub(crate) fn of(world: &World, facts: &Facts, plan: &Plan) -> Self {
+    pub fn of(world: &World, facts: &Facts, plan: &Plan) -> Self {
         let mut seen = BTreeSet::new();
         let affected = plan.active().flat_map(|(_, step)| affected_by(world, step));
         let failing = affected.filter(|id| is_failing(world, id) && seen.insert(*id));
         let mut failing: Vec<&Service> = failing.filter_map(|id| world.services.get(id)).collect();
         let is_addressed = |service: &&Service| addresses(world, plan, &ServiceReport::of(world, facts, service));
         let addressed = failing.iter().take(JUDGED).position(is_addressed);
-        failing[..addressed.map_or(0, |at| at + 1)].reverse();
+        if let Some(at) = addressed {
+            failing[..=at].rotate_right(1);
+        }
         let named = |service: &&Service| FailingService {
             id: service.id.clone(),
             name: plan.name_service(&service.name, Naming::Short),
@@ -53,7 +55,8 @@ impl Failures {
     }
 
     /// Appends the failing services of a later plan. The first service's error is kept.
-    pub(crate) fn joined(mut self, later: Self) -> Self {
+    #[must_use]
+    pub fn joined(mut self, later: Self) -> Self {
         if self.services.is_empty() {
             return later;
         }
@@ -62,7 +65,7 @@ impl Failures {
     }
 }
 
-pub(crate) fn is_failing(world: &World, service: &ServiceId) -> bool {
+pub fn is_failing(world: &World, service: &ServiceId) -> bool {
     world.state(service).is_trouble() || world.recurring_error(service).is_some()
 }
 
@@ -84,7 +87,7 @@ fn affected_by<'a>(world: &'a World, step: &'a Step) -> Vec<&'a ServiceId> {
 
 /// Returns a service's error message, preferring the program's own log to the error that Docker reports. Empty if no
 /// error is known.
-pub(crate) fn error_of(world: &World, facts: &Facts, service: &Service) -> String {
+pub fn error_of(world: &World, facts: &Facts, service: &Service) -> String {
     let last_words = ServiceReport::of(world, facts, service).diagnosis.and_then(|diagnosis| diagnosis.last_words);
     let logged = || world.recurring_error(&service.id).map(|error| clean(&error.words.message));
     let reported = || {

@@ -1,13 +1,18 @@
-//! The page of a plan: first the differences, then the risks, then the remaining notes. `Plan::document` selects the
-//! content for each level of detail.
+//! The page of a plan: first the differences, then the risks, then the remaining notes.
+//!
+//! The console shows a plan in parts: `summary` has the rows about its impact and its undoing, `failures` finds what it
+//! could fix, and `step` describes the selected step.
+
+pub mod failures;
+pub mod step;
+pub mod summary;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{
-    Detail, Difference, ImageStep, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry,
-    TaskImpact,
+    Detail, Difference, ImageStep, ObjectStep, Plan, PlannedPart, Rank, Step, StepAction, other_changes,
 };
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
@@ -61,7 +66,10 @@ struct StepSection {
 impl PlanView<'_> {
     fn lay_out(&self, settle: Duration) -> Doc {
         let plan = self.plan;
-        let content = plan.document(self.detail, self.naming);
+        let findings: Vec<&Finding> = match self.detail {
+            Detail::Brief => plan.decisive_findings().collect(),
+            Detail::Full => plan.findings.iter().collect(),
+        };
         let mut doc = Doc::default();
         let time = plan.describe_duration(settle).map_or_default(|time| format!(" · {time}"));
         doc.paragraph("", Tone::Strong.of(plan.title()) + Tone::Quiet.of(time));
@@ -70,27 +78,26 @@ impl PlanView<'_> {
         }
 
         doc.gap();
-        for finding in content.findings.iter().filter(|finding| finding.leads()) {
+        for finding in findings.iter().filter(|finding| finding.leads()) {
             self.add_finding(finding, &mut doc);
         }
 
         doc.gap();
-        for line in &content.opening {
+        for line in plan.opening() {
             doc.paragraph("  ", line);
         }
-        doc.table(self.steps(&content));
+        doc.table(self.steps());
 
         doc.gap();
-        for finding in content.findings.iter().filter(|finding| finding.severity != Severity::Info && !finding.leads())
-        {
+        for finding in findings.iter().filter(|finding| finding.severity != Severity::Info && !finding.leads()) {
             self.add_finding(finding, &mut doc);
         }
-        self.add_notes(&content, &mut doc);
+        self.add_notes(&findings, &mut doc);
         doc
     }
 
-    fn add_notes(&self, content: &PlanDocument<'_>, doc: &mut Doc) {
-        for note in &content.notes {
+    fn add_notes(&self, findings: &[&Finding], doc: &mut Doc) {
+        for note in self.plan.shared_notes(self.detail, self.naming) {
             add_note(doc, note.rank == Rank::Risk, &note.text);
         }
         for text in self
@@ -101,7 +108,7 @@ impl PlanView<'_> {
         {
             add_note(doc, false, &text);
         }
-        let infos = content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
+        let infos = findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
         if self.detail == Detail::Full {
             return infos.for_each(|info| self.add_finding(info, doc));
         }
@@ -129,10 +136,10 @@ impl PlanView<'_> {
         self.plan.subject_of(finding, self.detail, self.naming)
     }
 
-    fn steps(&self, content: &PlanDocument<'_>) -> Table {
+    fn steps(&self) -> Table {
         let mut table = Table::labelled(BELOW);
         let mut named = BTreeSet::new();
-        for section in self.sections(content) {
+        for section in self.sections() {
             let steps: Vec<&Step> = section.steps.iter().map(|at| &self.plan.steps[*at]).collect();
             let is_first_mention = section.steps.iter().all(|at| !named.contains(at));
             named.extend(section.steps);
@@ -158,12 +165,12 @@ impl PlanView<'_> {
 
     /// Groups the plan's rows into sections. The brief view prints each row once, under all steps that share the row.
     /// The full view has one section per step.
-    fn sections(&self, content: &PlanDocument<'_>) -> Vec<StepSection> {
+    fn sections(&self) -> Vec<StepSection> {
         let mut sections = Vec::new();
-        for (at, entry) in
-            content.steps.iter().enumerate().filter(|(_, entry)| !entry.step.watches_client() && !entry.step.verifies())
-        {
-            sections.push(StepSection { mark: Mark::of(entry.step), steps: vec![at], rows: self.rows(entry) });
+        for (at, step) in self.plan.steps.iter().enumerate() {
+            if !step.watches_client() && !step.verifies() {
+                sections.push(StepSection { mark: Mark::of(step), steps: vec![at], rows: self.rows(at, step) });
+            }
         }
         if self.detail == Detail::Full {
             return sections;
@@ -189,16 +196,15 @@ impl PlanView<'_> {
         }
     }
 
-    fn rows(&self, entry: &StepEntry<'_>) -> Vec<StepDetail> {
-        let step = entry.step;
+    fn rows(&self, at: usize, step: &Step) -> Vec<StepDetail> {
+        let changes = other_changes(step);
         let mut rows = Vec::new();
         let mut add = |word: &str, text: Text| rows.push(StepDetail { word: word.to_owned(), text });
-        if let Some(difference) = &entry.difference {
+        if let Some(difference) = &step.difference() {
             // An unchanged value is shown only if the step has nothing else to show. For a node, a finding already
             // reports that nothing changes.
             let only_restarts = self.detail != Detail::Full && step.image().is_some_and(ImageStep::only_restarts);
-            let is_alone =
-                step.parts().is_empty() && entry.changes.is_empty() && !only_restarts && step.node().is_none();
+            let is_alone = step.parts().is_empty() && changes.is_empty() && !only_restarts && step.node().is_none();
             if difference.from != difference.to || is_alone {
                 add(difference.word, self.difference(step, difference));
             }
@@ -206,17 +212,17 @@ impl PlanView<'_> {
         for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
             add(&part.word, part_text(part, self.detail));
         }
-        for change in &entry.changes {
+        for change in &changes {
             add(&change.word, Text::from(&change.detail));
         }
-        for line in &entry.forecast {
+        for line in step.forecast_lines() {
             let tone = if line.is_bad { Tone::Warning } else { Tone::Plain };
             add(
                 line.fate,
                 tone.of(if line.why.is_empty() { line.tasks.clone() } else { format!("{}: {}", line.tasks, line.why) }),
             );
         }
-        for line in &entry.prelude {
+        for line in self.plan.prelude(at) {
             add("", Tone::Plain.prose(line));
         }
         if self.detail == Detail::Full || step.action == StepAction::None {
@@ -292,14 +298,7 @@ impl Mark {
 
 /// Summarizes how many tasks the steps restart, start or stop, for the heading of a section.
 fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
-    let mut sum = TaskImpact::default();
-    for effect in steps.iter().map(|step| step.effect) {
-        sum.restarts = sum.restarts.saturating_add(effect.restarts);
-        sum.starts = sum.starts.saturating_add(effect.starts);
-        sum.stays = sum.stays.saturating_add(effect.stays);
-        sum.ends = sum.ends.saturating_add(effect.ends);
-        sum.may_keep |= effect.may_keep;
-    }
+    let sum = summary::total(steps);
     match (mark, sum.moves()) {
         (Mark::Blocked, _) => Some("blocked by an error".to_owned()),
         (Mark::Keep, _) => Some("no change".to_owned()),
