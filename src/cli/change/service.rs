@@ -74,7 +74,8 @@ async fn hotfix(
     let service = service.clone();
     remark_on_absent(session, &service, args);
     if let Some(image) = &args.image {
-        edits.push(resolved(session, world, &service, image.trim()).await?);
+        refuse_if_pinned(world, &group, &service)?;
+        edits.push(resolved(session, world, &service, image.trim(), args.how.apply.ack.unverified).await?);
     }
     edits.extend(args.how.plan.send_credentials.then_some(Hotfix::SendLogin));
     let propose = || async {
@@ -102,8 +103,24 @@ fn remark_on_absent(session: &Session, service: &Service, args: &ServiceArgs) {
     }
 }
 
-/// Looks up the digest and the platforms of an image. If that fails, the plan's checks report the reason.
-async fn resolved(session: &Session, world: &mut World, service: &Service, typed: &str) -> Result<Hotfix, Failure> {
+/// A hotfix cannot move a pin, so its image would count as drift at once.
+fn refuse_if_pinned(world: &World, group: &GroupKey, service: &Service) -> Result<(), Failure> {
+    let pins = world.pins(group).ok().flatten().map_or_default(pinnace_core::pins::read);
+    if pins.effective(group, service).is_none() {
+        return Ok(());
+    }
+    let message = format!("{} is pinned, and a pin cannot be moved together with settings", service.name);
+    Err(usage(message, "change the image and the settings with one command each"))
+}
+
+/// Looks up the digest and the platforms of an image. Without a digest, the image needs `--unverified`.
+async fn resolved(
+    session: &Session,
+    world: &mut World,
+    service: &Service,
+    typed: &str,
+    is_unverified: bool,
+) -> Result<Hotfix, Failure> {
     if without_logins(typed) != typed {
         return Err(usage("`--image` contains credentials", "remove the credentials, and run `docker login` instead"));
     }
@@ -113,6 +130,13 @@ async fn resolved(session: &Session, world: &mut World, service: &Service, typed
     let image = ImageRef::parse(&text).map_err(|why| usage(format!("`--image`: {why}"), "write REPOSITORY:TAG"))?;
     let mut facts = session.facts();
     session.cluster.look_up(&mut facts, |_| [FactQuery::Image(image.text.clone())].into()).await;
+    if let Some(error) = facts.image(&image.text).failed().filter(|_| !is_unverified) {
+        let message = format!("image {text} could not be verified: {}", error.text());
+        return Err(trouble(
+            message,
+            "check the name and the tag; `--unverified` accepts an image that no registry confirms",
+        ));
+    }
     let found = facts.image(&image.text).known();
     let digest = found.filter(|_| image.digest.is_none()).map_or_default(|found| format!("@{}", found.digest));
     Ok(Hotfix::Image { image: text + &digest, platforms: found.and_then(|found| found.platforms.clone()) })

@@ -25,9 +25,21 @@ async fn a_missing_image_changes_no_setting() {
     let swarm = swarm(&["api"], "");
     let before = specs(&swarm).await;
     let image = format!("{HUB}/app:none");
-    let said = run(&swarm.at("node-1"), &["update", "shop_api", "--image", &image, "--env-add", "A=1"]).await;
-    says(&said.exit(1), &["app:none"]);
-    assert_eq!(specs(&swarm).await, before);
+    let operator = swarm.at("node-1");
+    let said = run(&operator, &["update", "shop_api", "--image", &image, "--env-add", "A=1"]).await;
+    says(&said.exit(1), &["app:none", "could not be verified"]);
+    assert!(specs(&swarm).await == before && operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_with_settings_is_no_cpu_limit_and_leaves_no_drift() {
+    let operator = swarm(&["api"], "").at("node-1");
+    let both = ["update", "shop_api", "--image", "2", "--env-add", "A=1"];
+    run(&operator, &both).await.exit(0);
+    let fix = operator.run(&["pins", "shop_api", "--permanent"]).await.out;
+    assert!(fix.contains("set the image") && !fix.contains("cpus"), "{fix}");
+    run(&operator, &["update", "shop_api", "--image", "1", "--ack"]).await.exit(0);
+    says(&run(&operator, &both).await.exit(2), &["is pinned"]);
 }
 
 #[tokio::test(start_paused = true)]
