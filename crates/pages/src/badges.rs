@@ -133,7 +133,7 @@ pub fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
 }
 
 /// Returns the badges that apply to an image, based on its reference and the registry's answers.
-pub fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
+pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
     let mut marks = Vec::new();
     let bare = image.split('@').next().unwrap_or_default();
     match (digest_of(image), facts.image(bare)) {

@@ -68,7 +68,12 @@ impl Doc {
         self.weighted(Weight::Evidence, label, texts);
     }
 
-    pub fn weighted(&mut self, weight: Weight, mut label: &'static str, texts: impl IntoIterator<Item: Into<Text>>) {
+    pub(crate) fn weighted(
+        &mut self,
+        weight: Weight,
+        mut label: &'static str,
+        texts: impl IntoIterator<Item: Into<Text>>,
+    ) {
         for text in texts {
             self.blocks.push(Block::Fact(Fact { label: std::mem::take(&mut label), text: text.into(), weight }));
         }

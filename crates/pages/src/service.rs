@@ -97,7 +97,7 @@ pub(crate) fn symptom(world: &World, report: &ServiceReport<'_>) -> Option<Strin
 }
 
 /// Adds the end of a failed task's log, or the reason why it is missing.
-pub fn add_excerpt(doc: &mut Doc, found: &Diagnosis) {
+pub(crate) fn add_excerpt(doc: &mut Doc, found: &Diagnosis) {
     let label = if found.quotes_error && found.main_line == 0 { "error" } else { "last output" };
     let tone = |at| if found.quotes_error && found.is_wrong && at == found.main_line { Tone::Bad } else { Tone::Plain };
     let lines = found.excerpt.iter().zip(0..).map(|(line, at)| tone(at).of(line));

@@ -16,7 +16,7 @@ use crate::world::{RunningLog, World};
 
 /// Describes how many requests fail with a service's recurring error, and whether the previous revision logged that
 /// error.
-pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
+pub(crate) fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     let error = world.recurring_error(&service.id)?;
     let example = error.explained.as_ref().map_or_default(|(_, request)| format!(" ({request})"));
     let now = error
@@ -51,7 +51,7 @@ pub fn tasks_logging_error<'a>(world: &'a World, service: &Service) -> Vec<&'a T
 }
 
 /// Lists what a service's log shows besides its recurring error. Each line is written to follow the label "log".
-pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
+pub(crate) fn describe_log(world: &World, service: &Service) -> Vec<String> {
     let Some(log) = world.running_log(&service.id) else { return Vec::from_iter(describe_unread(world, service)) };
     let lesser = log.errors.first().filter(|error| error.goes_on()).and_then(describe_lesser);
     let stopped = stopped_work(world, service).map(|stopped| format!("the service {}", describe_stopped(stopped)));

@@ -78,7 +78,7 @@ impl DiagnosisSuspect {
         format!("{}. {}", self.text, self.reason).trim_end().to_owned()
     }
 
-    pub fn is_likely(&self) -> bool {
+    pub(crate) fn is_likely(&self) -> bool {
         !self.is_certain && self.kind != SuspectKind::Unknown
     }
 }

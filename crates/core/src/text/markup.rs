@@ -11,7 +11,7 @@ pub enum Fragment<'a> {
 }
 
 /// Splits a message into words and code. A backquote without a partner counts as part of the words.
-pub fn fragments(message: &str) -> Vec<Fragment<'_>> {
+pub(crate) fn fragments(message: &str) -> Vec<Fragment<'_>> {
     let mut fragments = Vec::new();
     let mut rest = message;
     while let Some((words, after)) = rest.split_once('`')

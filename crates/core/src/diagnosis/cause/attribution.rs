@@ -70,7 +70,7 @@ impl<'a> Attribution<'a> {
     }
 
     /// True if a deploy of the failing service itself is among the causes.
-    pub fn blames_deploy(&self) -> bool {
+    pub(crate) fn blames_deploy(&self) -> bool {
         self.suspects.iter().any(|suspect| suspect.holds() && matches!(suspect.cause, Cause::Deploy(_)))
     }
 

@@ -30,7 +30,7 @@ pub(crate) use self::backends::{has_proxy_image, is_passed_on, may_be_behind};
 impl<'a> Attribution<'a> {
     /// Finds what is to blame for the error that a running service keeps logging. Returns `None` if the service has no
     /// recurring error.
-    pub fn of_errors(world: &'a World, service: &'a Service) -> Option<Self> {
+    pub(crate) fn of_errors(world: &'a World, service: &'a Service) -> Option<Self> {
         let error = world.recurring_error(&service.id)?;
         let mut facts = own_facts(world, service, error);
         facts.server = backends::down(world, service, error);
