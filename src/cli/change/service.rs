@@ -74,7 +74,6 @@ async fn hotfix(
     let service = service.clone();
     remark_on_absent(session, &service, args);
     if let Some(image) = &args.image {
-        refuse_if_pinned(world, &group, &service)?;
         edits.push(resolved(session, world, &service, image.trim(), args.how.apply.ack.unverified).await?);
     }
     edits.extend(args.how.plan.send_credentials.then_some(Hotfix::SendLogin));
@@ -101,16 +100,6 @@ fn remark_on_absent(session: &Session, service: &Service, args: &ServiceArgs) {
             session.out.remark(&format!("{name} has no constraint {rule}"));
         }
     }
-}
-
-/// A hotfix cannot move a pin, so its image would count as drift at once.
-fn refuse_if_pinned(world: &World, group: &GroupKey, service: &Service) -> Result<(), Failure> {
-    let pins = world.pins(group).ok().flatten().map_or_default(pinnace_core::pins::read);
-    if pins.effective(group, service).is_none() {
-        return Ok(());
-    }
-    let message = format!("{} is pinned, and a pin cannot be moved together with settings", service.name);
-    Err(usage(message, "change the image and the settings with one command each"))
 }
 
 /// Looks up the digest and the platforms of an image. Without a digest, the image needs `--unverified`.
