@@ -1,4 +1,7 @@
-"""Writes ten times a second to etcd or to Redis until SIGTERM; then prints how many writes were acknowledged, failed, and were lost."""
+"""Writes ten times a second to etcd or to Redis until SIGTERM; then prints how many writes were acknowledged, failed, and were lost.
+
+Each failure is printed with its time, so that it can be compared with the members' logs.
+"""
 import base64
 import contextlib
 import http.client
@@ -99,7 +102,8 @@ while not stopped.is_set():
         client = client or Client()
         client.put(int(began * 1000))
         acknowledged.add(int(began * 1000))
-    except FAULTS:
+    except FAULTS as fault:
+        print(f"{began:.1f} to {time.time():.1f}: {fault!r}", flush=True)
         # A write that hangs also keeps those from being made that were due meanwhile.
         client, failed = None, failed + max(1, round((time.time() - began) * 10))
     stopped.wait(began + 0.1 - time.time())

@@ -89,7 +89,7 @@ impl Docker {
         }
 
         let job = HelperCommand { command, ..job.clone() };
-        let mut template = job_beside(container, &container.node, &job, &variable);
+        let mut template = job_beside(container, &container.node, &job, std::slice::from_ref(&variable));
         mounts.append(&mut added);
         // Docker would expand the template with the helper's name, and mount a new, empty volume.
         if mounts.iter().any(|mount| mount.to_string().contains("{{")) {

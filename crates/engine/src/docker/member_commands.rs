@@ -41,15 +41,17 @@ pub(super) fn address<'a>(container: &'a Container, all: &[Container]) -> Option
     container.addresses.iter().find(is_shared).or(container.addresses.first()).map(|(_, address)| address.as_str())
 }
 
-/// Builds the task template of a job on node `host` with the container's image, networks and settings, and one
-/// additional environment variable.
-pub(super) fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variable: &str) -> Value {
+/// Builds the task template of a job on node `host` with the container's image, networks and settings, and some
+/// additional environment variables.
+pub(super) fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variables: &[String]) -> Value {
     let mut template = container.job_template(job, &[]);
     let own = &container.template["ContainerSpec"];
     for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
         template["ContainerSpec"][key] = own[key].clone();
     }
-    template["ContainerSpec"]["Env"].as_array_mut().into_iter().for_each(|all| all.push(variable.into()));
+    if let Some(all) = template["ContainerSpec"]["Env"].as_array_mut() {
+        all.extend(variables.iter().map(|variable| variable.as_str().into()));
+    }
     template["Placement"] = json!({ "Constraints": [format!("node.id=={host}")] });
     template
 }
@@ -84,13 +86,15 @@ pub(super) fn answer_of_job(status: &Value) -> CommandAnswer {
 
 impl Docker {
     /// Runs the command from a label such as `pinnace.ready` for each service in `asked`, concurrently. For a container
-    /// on another node, the command runs in a helper job, whose name is that of `job` plus a number.
+    /// on another node, the command runs in a helper job, whose name is that of `job` plus a number. `variable` is added
+    /// to the command's environment.
     ///
     /// Returns `None` if the label no longer exists, for example after a rollback of the container labels.
     pub(crate) async fn ask_members(
         &self,
         (rule, label): (&LabelledMember, &str),
         asked: &[ServiceId],
+        variable: Option<&str>,
         job: &HelperCommand,
     ) -> Result<Option<Vec<CommandAnswer>>, DockerError> {
         let ids: Vec<ServiceId> = rule.cluster.iter().map(|member| member.id.clone()).collect();
@@ -110,14 +114,15 @@ impl Docker {
             let of_node = nodes.get(&container.node).filter(|_| !is_here || container.has_networks());
             let address =
                 address(container, &containers).or(of_node.map(|node| node.address.as_str())).unwrap_or("127.0.0.1");
-            let (command, variable) = (words(&command, address), format!("{MEMBER}={address}"));
+            let (command, mut variables) = (words(&command, address), vec![format!("{MEMBER}={address}")]);
+            variables.extend(variable.map(str::to_owned));
             // A node that is about to be drained accepts no job. Another member's node has the image too.
             let mut hosts = [container].into_iter().chain(&containers).map(|container| &container.node);
             let answer = match hosts.find(|id| nodes.get(*id).is_some_and(Node::takes_tasks)) {
-                _ if is_here => self.exec_to_end(container, &command, variable).await,
+                _ if is_here => self.exec_to_end(container, &command, &variables).await,
                 Some(host) => {
                     let job = HelperCommand { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
-                    self.job_to_end(job_beside(container, host, &job, &variable), job).await
+                    self.job_to_end(job_beside(container, host, &job, &variables), job).await
                 }
                 None => Ok(CommandAnswer::NotAsked("none of the members' nodes can run a helper service".to_owned())),
             };
@@ -135,9 +140,9 @@ impl Docker {
         &self,
         container: &Container,
         command: &[String],
-        variable: String,
+        variables: &[String],
     ) -> Result<CommandAnswer, DockerError> {
-        let (id, _) = self.exec_with(container, command, &[variable]).await?;
+        let (id, _) = self.exec_with(container, command, variables).await?;
         let ended = answer_of_exec(&self.inspect_exec(&id).await?);
         Ok(ended.unwrap_or_else(|| CommandAnswer::NotAsked("Docker reported no exit code".to_owned())))
     }

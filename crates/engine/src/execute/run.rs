@@ -47,12 +47,13 @@ impl<'a> Turn<'a> {
     }
 }
 
-/// A notice that has been shown to the operator and should not be repeated.
+/// Something that the operator, or a member's command, has been told and should not be told again.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Told {
     SlowWrites,
     NoLocalLog,
     OtherEdits { step: usize },
+    MayWait { step: usize, members: usize },
 }
 
 /// The state of the change watch, which checks the group's services for harm at the end of a change.

@@ -2,7 +2,7 @@
 //!
 //! These are pinnace's Patroni helper, its probe, and the commands that the members of a cluster declare in their
 //! labels. A member's command is `sim-ready`, `sim-ready majority`, `sim-step-down` or `exit CODE`. Anything after a
-//! `#` is ignored.
+//! `#` is ignored. With `sim-step-down SERVICE`, that member is the leader, and asks to go last.
 
 use serde_json::Value;
 
@@ -70,7 +70,12 @@ impl World {
         let code = match words[..] {
             ["sim-ready"] => i64::from(!self.has_joined(&member)),
             ["sim-ready", "majority"] => i64::from(!self.has_joined(&member) || !self.has_majority(&member)),
-            ["sim-step-down"] => {
+            ["sim-step-down", leader]
+                if leader == member.spec.name && variables.contains(&"PINNACE_MAY_WAIT=1".into()) =>
+            {
+                75
+            }
+            ["sim-step-down", ..] => {
                 self.stepped_down.push(member.spec.name.clone());
                 0
             }

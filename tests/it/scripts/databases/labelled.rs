@@ -84,6 +84,25 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
     assert!(job["Networks"][0].is_object() && job["ContainerSpec"]["Mounts"].is_null(), "{job}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_asks_to_go_last_steps_down_after_the_others_have_restarted() {
+    for (leader, order) in [("kv_a", ["kv_b", "kv_c", "kv_a"]), ("kv_b", ["kv_a", "kv_c", "kv_b"]), ("kv_c", NAMES)] {
+        let swarm = cluster("sim-ready majority", &format!("sim-step-down {leader}"));
+        update(&swarm.at("node-1"), "2", &[]).await.exit(0);
+        assert_eq!(
+            (builds(&swarm), stepped_down(&swarm)),
+            (["2"; 3].map(String::from), order.map(String::from).into())
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn members_that_all_ask_to_go_last_end_the_change() {
+    let swarm = cluster("sim-ready majority", "exit 75");
+    says(&update(&swarm.at("node-1"), "2", &[]).await.exit(1), "exits with 75");
+    assert_eq!(builds(&swarm), ["1"; 3]);
+}
+
 /// Returns the spec of the first job that ran the step-down command.
 fn step_down_job(operator: &Operator) -> Value {
     let is_it = |call: &Call| call.path.contains("/services/create") && call.body.contains("sim-step-down");

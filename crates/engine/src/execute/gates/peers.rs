@@ -5,6 +5,7 @@ use std::time::Duration;
 use pinnace_core::change::OnFailure;
 use pinnace_core::plan::{Direction, Step, StepAction, StepState};
 use pinnace_core::swarm::databases::Situation;
+use pinnace_core::swarm::databases::labelled::LabelledMember;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;
 
@@ -29,6 +30,11 @@ impl Peers {
         Self(
             run.record.plan.active().flat_map(|(at, step)| stopped(step).into_iter().map(move |id| (at, id))).collect(),
         )
+    }
+
+    pub(super) fn of_labelled(run: &ChangeRun, rule: &LabelledMember) -> Self {
+        let is_other = |id: &ServiceId| rule.others().any(|member| member.id == *id);
+        Self::find(run, |step| step.labelled_members().map(|rule| rule.service.clone()).filter(is_other).collect())
     }
 
     pub(super) fn step_of(&self, service: &ServiceId) -> Option<usize> {

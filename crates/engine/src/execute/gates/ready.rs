@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, ChangeRisk};
 use pinnace_core::finding::Code;
-use pinnace_core::plan::{Direction, GateWait, Step, StepState};
+use pinnace_core::plan::{Direction, GateWait, StepState};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::databases::labelled::{Clearance, CommandAnswer, LabelledMember};
 use pinnace_core::swarm::id::ServiceId;
@@ -43,12 +43,22 @@ pub(super) async fn ask(
     command: (&LabelledMember, &str),
     asked: &[ServiceId],
 ) -> Result<Option<ReadyAnswers>, LeaseLost> {
+    ask_with(run, command, asked, None).await
+}
+
+/// Like [`ask`], with one more environment variable.
+pub(super) async fn ask_with(
+    run: &mut ChangeRun,
+    command: (&LabelledMember, &str),
+    asked: &[ServiceId],
+    variable: Option<&str>,
+) -> Result<Option<ReadyAnswers>, LeaseLost> {
     let job = HelperCommand {
         name: run.announce_job("member").await?,
         change: run.record.change.to_string(),
         ..HelperCommand::default()
     };
-    let answers = run.cluster.docker.ask_members(command, asked, &job).await;
+    let answers = run.cluster.docker.ask_members(command, asked, variable, &job).await;
     let answers = answers.unwrap_or_else(|fault| Some(vec![CommandAnswer::NotAsked(fault.why()); asked.len()]));
     Ok(answers.map(|answers| asked.iter().cloned().zip(answers).collect()))
 }
@@ -113,13 +123,6 @@ impl ReadyGate {
         Self { rule, lacking: (Vec::new(), Duration::ZERO), converged: None, last: None, is_waived: false }
     }
 
-    fn peers(&self, run: &ChangeRun) -> Peers {
-        let is_other = |id: &ServiceId| self.rule.others().any(|member| member.id == *id);
-        Peers::find(run, |step: &Step| {
-            step.labelled_members().map(|rule| rule.service.clone()).filter(is_other).collect()
-        })
-    }
-
     async fn clear_way(
         &mut self,
         run: &mut ChangeRun,
@@ -135,7 +138,7 @@ impl ReadyGate {
         if self.lacking.0 != lacking {
             self.lacking = (lacking, waited);
         }
-        let (peers, first_patience) = (self.peers(run), FIRST_PATIENCE.min(run.options.stuck));
+        let (peers, first_patience) = (Peers::of_labelled(run, &self.rule), FIRST_PATIENCE.min(run.options.stuck));
         let mut now = peers.situation(run, turn);
         // A member that was restarted in a degraded cluster may never have been ready.
         now.passed.retain(|id| {
@@ -184,7 +187,7 @@ impl ReadyGate {
     /// case if the cluster was already degraded before this step, no other member is ready, and some members have yet
     /// to be restarted.
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
-        let restarted = self.peers(run).situation(run, turn).passed;
+        let restarted = Peers::of_labelled(run, &self.rule).situation(run, turn).passed;
         let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();
         if !run.progress.answered.contains(&ChangeRisk::BrokenCluster(turn.at))
             || others.iter().all(|id| restarted.contains(id))
