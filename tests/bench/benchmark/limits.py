@@ -67,10 +67,10 @@ def measure_check(name: str, path: str, most: float) -> list[str]:
 def starts() -> list[list[str]]:
     """The first screen of swarms whose nodes are listed long before their services."""
     rows = []
-    for nodes, failing, kind in ((10, 0, "healthy"), (100, 0, "healthy"), (100, 3, "failing")):
-        with simulated(world(1000, failing, nodes=nodes)) as (path, _):
-            rows.append(measure_start(f"1,000 {kind} services on {nodes} nodes", path, is_judged=True))
-            rows.append(measure_check(f"1,000 {kind} services on {nodes} nodes", path, most=1.5 if failing else 1))
+    for services, nodes, failing, kind in ((1000, 10, 0, "healthy"), (1000, 100, 0, "healthy"), (1000, 100, 3, "failing"), (5000, 100, 0, "healthy")):
+        with simulated(world(services, failing, nodes=nodes)) as (path, _):
+            name = f"{services:,} {kind} services on {nodes} nodes"
+            rows += [measure_start(name, path, is_judged=True), measure_check(name, path, most=1.5 if failing else 1)]
     return rows
 
 

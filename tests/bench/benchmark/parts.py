@@ -22,7 +22,7 @@ from benchmark.swarms import Engine, Proxy, simulated, world
 
 SIZES = [10, 100, 1000, 5000]
 KEYS = 200
-FIRST_SCREEN = 0.6  # of the time of `docker service ls`
+FIRST_SCREEN = 0.5  # of the time of `docker service ls`
 SETTLE = "2"  # seconds that both programs watch an updated service: Docker's command line does so for the monitor period
 
 
