@@ -59,6 +59,7 @@ use pinnace_core::text::invocation::Invocation;
 use pinnace_core::world::World;
 use pinnace_engine::clock::Clock;
 use pinnace_engine::process::Process;
+use tokio::runtime::{Builder, Runtime};
 use tools::{completion, config, demo, replay, sim};
 
 use crate::console::ConsoleSetup;
@@ -88,7 +89,7 @@ pub fn run() -> ExitCode {
     args.common.color.write_global();
     pinnace_engine::install_crypto();
     let log = args.common.log.clone().and_then(|file| ProgramLog::start(file, args.common.log_level.into()));
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
+    let runtime = match runtime_for(args.verb.as_ref()) {
         Ok(runtime) => runtime,
         Err(error) => {
             Out::Standard.failure(&format!("cannot start: {error}"), "");
@@ -110,6 +111,15 @@ pub fn run() -> ExitCode {
     runtime.shutdown_background();
     drop(log);
     exit.into()
+}
+
+/// A change needs worker threads, so that blocked output cannot stop its heartbeat. `logs` uses a single thread: Docker
+/// sends each line on its own, and handing each to another thread would cost more than reading it.
+fn runtime_for(verb: Option<&Verb>) -> std::io::Result<Runtime> {
+    match verb {
+        Some(Verb::Logs(_)) => Builder::new_current_thread().enable_all().build(),
+        _ => Builder::new_multi_thread().worker_threads(2).enable_all().build(),
+    }
 }
 
 /// Runs a command inside the current process against the `given` swarm, and prints to `out`. `args[0]` is the program

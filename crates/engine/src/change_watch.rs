@@ -94,6 +94,10 @@ impl ChangeWatcher {
         self.read_logs().await;
         let suspects = self.watch.suspects(&self.world);
         if !suspects.is_empty() {
+            // The cause of a failure may lie anywhere in the swarm.
+            if self.cluster.focus.take().is_some() {
+                let _ = renew(&self.cluster, &mut self.world).await;
+            }
             self.cluster.diagnose(&mut self.world, &suspects, Attention::Wrong).await;
         }
         self.watch.judge(&self.world, self.cluster.docker.clock().now())
@@ -126,7 +130,7 @@ impl ChangeWatcher {
 }
 
 async fn renew(cluster: &Cluster, world: &mut World) -> Result<(), DockerError> {
-    for seen in snapshot(cluster, true, |_| false).boxed().await? {
+    for seen in snapshot(cluster).boxed().await? {
         world.apply(seen, cluster.docker.clock().now());
     }
     Ok(())

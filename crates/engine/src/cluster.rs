@@ -9,12 +9,13 @@ use std::sync::Arc;
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::journal::local_log::{LocalEvent, external_events};
 use pinnace_core::journal::{ExternalEvent, unknown_events};
-use pinnace_core::swarm::ControlPlaneSettings;
+use pinnace_core::swarm::{ControlPlaneSettings, GroupKey};
 use tokio::sync::OnceCell;
 
 use crate::credentials::{CredentialStore, Redacted, RegistryCredential};
 use crate::docker::{Docker, Sampler};
 use crate::journal::{Journal, LocalLog, LocalLogError};
+use crate::observe::KeptLists;
 use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
 use crate::version_manifest::VersionManifestLoader;
@@ -38,6 +39,9 @@ pub struct Cluster {
     /// Maps each configured helper image to the reference that is run, which includes the digest if the tag could be
     /// resolved.
     pub(crate) helper_images: Arc<tokio::sync::Mutex<std::collections::HashMap<String, String>>>,
+    /// The group that is being updated, as one of many. Only its surroundings are then read anew.
+    pub(crate) focus: Option<GroupKey>,
+    pub(crate) kept_lists: Arc<KeptLists>,
     registries: Arc<LazyRegistry>,
     state: Option<PathBuf>,
 }
@@ -63,6 +67,8 @@ impl Cluster {
             control_plane: None,
             sampler: Arc::default(),
             helper_images: Arc::default(),
+            focus: None,
+            kept_lists: Arc::default(),
             registries: Arc::new(registries),
             state: None,
         }
@@ -74,6 +80,13 @@ impl Cluster {
         let cluster = Self::new(docker, registry.credentials().clone());
         let _ = cluster.registries.client.set(registry);
         cluster
+    }
+
+    /// Returns a handle for one update in a series. Its reads of the swarm reuse what earlier updates have read about
+    /// services that are unrelated to `group`, and have not changed.
+    #[must_use]
+    pub fn around(&self, group: &GroupKey) -> Self {
+        Self { focus: Some(group.clone()), ..self.clone() }
     }
 
     /// Sets the folder for local state, normally `$XDG_STATE_HOME/pinnace`.

@@ -45,6 +45,12 @@ pub fn queries(world: &World, facts: &Facts, only: Only<'_>) -> BTreeSet<FactQue
     wants
 }
 
+/// Returns what [`build_nodes`] needs. Logs are read only for services whose tasks fail, since a node may be the cause.
+pub fn node_queries(world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
+    let failing: Vec<_> = world.services.keys().filter(|id| world.state(id).is_trouble()).cloned().collect();
+    &service_report::survey_queries(world, facts, &failing) | &condition_queries(world)
+}
+
 /// The answer, before it is printed as text or as JSON.
 pub struct Overview<'a> {
     only: Only<'a>,

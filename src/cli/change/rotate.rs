@@ -1,5 +1,7 @@
 //! `pinnace rotate`: gives a config or a secret new content, with one change for each group that uses it.
 
+use std::sync::Mutex;
+
 use pinnace_core::plan::Resource;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::saved_text::InputFileKind;
@@ -22,14 +24,19 @@ pub async fn run(cli: &CliContext, args: &RotateArgs) -> Result<Exit, Failure> {
     let may_write = !args.how.dry_run && session.guard != WriteProtection::ReadOnly;
     let propose_all = || Box::pin(session.cluster.docker.propose_rotation(&new, may_write));
 
-    let groups: Vec<_> = propose_all().await?.into_iter().map(|(group, _)| group).collect();
+    let (groups, proposals): (Vec<_>, Vec<_>) = propose_all().await?.into_iter().unzip();
     if groups.is_empty() {
         let hint = format!("`pinnace show {word}` lists who uses each {word}");
         return Err(usage(format!("no service uses a {word} named `{}`", args.name), hint));
     }
     let choices = ProposalOptions { plan: &args.how.plan(), skip: &[], all_at_once: false };
-    for (at, group) in groups.iter().enumerate() {
+    for (at, (group, proposal)) in groups.iter().zip(proposals).enumerate() {
+        // A proposal is out of date once any change has been made.
+        let unused = Mutex::new((at == 0 || args.how.dry_run).then_some(proposal));
         let propose = || async {
+            if let Some(proposal) = unused.lock().ok().and_then(|mut unused| unused.take()) {
+                return Ok(proposal);
+            }
             let own = propose_all().await?.into_iter().find(|(own, _)| own == group);
             own.map(|(_, proposal)| proposal).ok_or_else(|| trouble(format!("{group} no longer uses the {word}"), ""))
         };

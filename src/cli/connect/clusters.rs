@@ -101,7 +101,7 @@ pub struct ClusterChoice {
 pub enum ClusterReach {
     Endpoint(ClusterEndpoint),
     /// A ready-made swarm from a test or from the demo.
-    Given(TestContext),
+    Given(Box<TestContext>),
 }
 
 impl ClusterReach {
@@ -268,7 +268,7 @@ pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
 pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<ClusterChoice> {
     let choice = |(name, context): &(String, TestContext)| ClusterChoice {
         name: name.clone(),
-        reach: Ok(ClusterReach::Given(context.clone())),
+        reach: Ok(ClusterReach::Given(Box::new(context.clone()))),
         is_unnamed: false,
     };
     if common.context.is_empty() {

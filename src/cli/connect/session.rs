@@ -144,7 +144,8 @@ impl Session {
         };
         let mut session = match choice.reach? {
             ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, cli, config)?,
-            ClusterReach::Given(TestContext { cluster, state }) => {
+            ClusterReach::Given(given) => {
+                let TestContext { cluster, state } = *given;
                 let cluster = cluster
                     .with_state(Some(state.clone()))
                     .with_control_plane(config.settings.control_plane(&choice.name));
@@ -240,6 +241,11 @@ impl Session {
     /// knows.
     pub async fn world(&self) -> Result<World, Failure> {
         self.explained(Box::pin(self.cluster.world()).await).await
+    }
+
+    /// Reads the swarm for one update in a series. See [`Cluster::around`].
+    pub async fn world_around(&self, group: &GroupKey) -> Result<World, Failure> {
+        self.explained(Box::pin(self.cluster.around(group).world()).await).await
     }
 
     /// Reads only the group or the service with exactly this name, or the whole swarm if there is none.

@@ -1,6 +1,6 @@
 //! `pinnace show`: prints a service's whole spec, a list of configs, secrets, networks or volumes, or one of them.
 
-use pinnace_core::image::registry::Facts;
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::browse::ObjectKind;
 use pinnace_core::world::{World, selector};
 use pinnace_pages::browse::{self, Page, UsedObject};
@@ -12,9 +12,16 @@ use crate::cli::{Exit, Failure};
 
 pub async fn run(cli: &CliContext, shown: Shown, name: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
-    let (mut world, mut facts) = (session.world().await?, Facts::default());
-    let page = choose(&world, shown, name)?;
-    session.cluster.learn(&mut world, &mut facts, |world, facts| browse::queries(world, facts, &page)).await?;
+    let mut world = match (shown, name) {
+        (Shown::Service, Some(name)) => session.world_for(name).await?,
+        _ => session.world().await?,
+    };
+    let (page, mut facts) = (choose(&world, shown, name)?, Facts::default());
+    // Only its tasks show which ports Docker has chosen for a service on the nodes.
+    let tasks = if let Page::Service(id) = &page { Some(FactQuery::Tasks(id.clone())) } else { None };
+    let wants =
+        |world: &World, facts: &Facts| browse::queries(world, facts, &page).into_iter().chain(tasks.clone()).collect();
+    session.cluster.learn(&mut world, &mut facts, wants).await?;
 
     let listing = browse::build(&session.input(&world, &facts), &page);
     if listing.has_failed {

@@ -19,7 +19,7 @@ use crate::cli::releases::tell_loss;
 use crate::cli::{Exit, Failure};
 use crate::out::Printer;
 
-/// Selects what the text output lists. The JSON output and the exit code are the same for both views.
+/// Selects what the text output lists. The JSON output is the same for both views.
 #[derive(Clone, Copy)]
 pub enum View {
     Services,
@@ -34,13 +34,13 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View) 
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
     let target = group.map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let only = target.as_ref().map(|(group, scope)| (group, scope));
-    // The text of `node ls` has nothing on databases.
-    if session.out.is_json || matches!(view, View::Services) {
+    let view = if session.out.is_json { View::Services } else { view };
+    if matches!(view, View::Services) {
         let is_chosen = |query: &DatabaseQuery| only.is_none_or(|(group, _)| *group == query.group);
         databases::read(&session, &mut world, is_chosen, if asks { Effort::Ask } else { Effort::Watch }).await?;
     }
-    let (facts, mut conditions) = read(&session, &mut world, only).await;
-    let has_lost_key = has_lost_release_key(&session, &world).await;
+    let (facts, mut conditions) = read(&session, &mut world, only, view).await;
+    let has_lost_key = matches!(view, View::Services) && has_lost_release_key(&session, &world).await;
 
     let input = session.input(&world, &facts);
     let nodes = world.nodes.values().map(|node| NodeOverview {
@@ -62,12 +62,15 @@ pub async fn read(
     session: &Session,
     world: &mut World,
     only: Only<'_>,
+    view: View,
 ) -> (Facts, BTreeMap<NodeId, Vec<NodeCondition>>) {
     session.cluster.check_owners(world).await;
     let mut facts = Facts::default();
-    if let Err(fault) =
-        session.cluster.learn(world, &mut facts, |world, facts| status::queries(world, facts, only)).await
-    {
+    let wants = |world: &World, facts: &Facts| match view {
+        View::Services => status::queries(world, facts, only),
+        View::Nodes => status::node_queries(world, facts),
+    };
+    if let Err(fault) = session.cluster.learn(world, &mut facts, wants).await {
         session.out.warn(&format!("some problems may be missing: {fault}"), "");
     }
     (facts, node_conditions::read(session, world).await)

@@ -42,7 +42,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
     databases::read(&session, &mut world, |query| is_meant(&query.group), Effort::Watch).await?;
     read_entries(&session, &mut world, only).await?;
-    let (facts, _) = status::read(&session, &mut world, only).await;
+    let (facts, _) = status::read(&session, &mut world, only, status::View::Services).await;
     let ids: Vec<_> = services(&world, only).map(|service| service.id.clone()).collect();
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;

@@ -9,13 +9,13 @@ use pinnace_core::plan::{Direction, SpecEdit};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{EditableFields, Service, TaskState};
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, Observation, World};
+use pinnace_core::world::{ConnectionState, World};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::docker::{
     Docker, DockerError, EndpointInputs, LogRange, LogTarget, SpecEditState, TaskFilter, UpdateCredentials,
 };
-use pinnace_engine::observe::{OperatorAttention, observe, snapshot};
+use pinnace_engine::observe::{OperatorAttention, observe};
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -317,14 +317,8 @@ async fn observing() {
 #[ignore = "needs the lab"]
 async fn one_look() {
     let lab = Lab::get();
-    let seen = snapshot(&cluster(&lab.socket(1)), true, |service| service.name == "shop_api").await.unwrap();
-    assert!(seen.iter().any(|one| matches!(one, Observation::Tickets(_))));
-    let mut world = World::default();
-    for one in seen {
-        world.apply(one, now());
-    }
-    let id = world.service_named("shop_api").unwrap().id.clone();
-    assert!(world.knows_history(&id) && world.knows_journal());
+    let world = cluster(&lab.socket(1)).world().await.unwrap();
+    assert!(world.knows_journal());
     let failing = world.service_named("failing").unwrap().id.clone();
     assert!(world.knows_history(&failing), "in trouble");
     assert!(world.health(&failing).unwrap().error.is_some());

@@ -1,26 +1,34 @@
 //! Tracks the health of the calls to a cluster: how long responses take, and whether the managers accept writes.
 
 use std::sync::Mutex;
+use std::time::Duration;
 
 use pinnace_core::time::Time;
 use pinnace_core::world::{AnswerTimes, CallHealth, FailedWrite};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::error::DockerError;
+use crate::lock;
 
 /// Response times and failed writes, shared by all clones of a client.
 #[derive(Default)]
 pub(super) struct CallMonitor {
     times: Mutex<AnswerTimes>,
+    last_answer: Mutex<Option<Instant>>,
     health: watch::Sender<CallHealth>,
 }
 
 impl CallMonitor {
     /// Records how long a read took, and notifies subscribers if the cluster has become slow or has recovered.
     pub(super) fn answered(&self, sent: Time, answered: Time) {
-        let Ok(mut times) = self.times.lock() else { return };
-        let slow = times.record(sent, answered);
+        *lock(&self.last_answer) = Some(Instant::now());
+        let slow = lock(&self.times).record(sent, answered);
         self.health.send_if_modified(|health| std::mem::replace(&mut health.slow, slow) != slow);
+    }
+
+    pub(super) fn has_just_answered(&self) -> bool {
+        lock(&self.last_answer).is_some_and(|at| at.elapsed() < Duration::from_secs(1))
     }
 
     /// Records the result of a write. The first write that times out or finds no leader is remembered until a write

@@ -274,6 +274,14 @@ impl Docker {
         Ok(ping)
     }
 
+    /// Like [`Docker::ping`], but saves the round trip if the current manager has just answered a read.
+    pub(crate) async fn ping_unless_answering(&self) -> Result<(), DockerError> {
+        if !self.inner.calls.has_just_answered() {
+            self.ping().boxed().await?;
+        }
+        Ok(())
+    }
+
     /// Pings a manager, and checks that it is a supported Docker Engine and belongs to the expected swarm.
     async fn admit(&self, manager: &Manager) -> Result<Ping, DockerError> {
         let what = "reading the Docker version";

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
+use bytes::Bytes;
 use futures_util::FutureExt as _;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
@@ -17,6 +18,8 @@ use super::error::DockerError;
 use super::json_decoder;
 use super::json_decoder::{TaskDecoder, TaskEntry};
 use super::node_clocks::UndatedTask;
+
+const TASKS: &str = "reading the tasks";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskFilter<'a> {
@@ -98,7 +101,10 @@ impl Docker {
     }
 
     pub(crate) async fn list_tasks(&self, which: TaskFilter<'_>) -> Result<ApiListing<Task>, DockerError> {
-        let what = "reading the tasks";
+        self.decode_tasks(which, &self.get_tasks(which).await?).await
+    }
+
+    pub(crate) async fn get_tasks(&self, which: TaskFilter<'_>) -> Result<Bytes, DockerError> {
         let running = ("desired-state", &["running"][..]);
         let filters = match which {
             TaskFilter::Running => filters(&[running]),
@@ -106,13 +112,20 @@ impl Docker {
             TaskFilter::On(node) => filters(&[("node", &[node])]),
             TaskFilter::History(ids) => filters(&[("service", &strs(ids))]),
         };
-        let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
+        self.get_bytes(TASKS, &format!("/tasks?{filters}")).await
+    }
+
+    pub(crate) async fn decode_tasks(
+        &self,
+        which: TaskFilter<'_>,
+        body: &[u8],
+    ) -> Result<ApiListing<Task>, DockerError> {
         let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
-        let mut listed = task_entries(what, &body)?;
+        let mut listed = task_entries(TASKS, body)?;
         if matches!(which, TaskFilter::Running | TaskFilter::On(_)) {
             listed.retain(|entry| !entry.as_ref().is_some_and(|entry| super::jobs::is_job_template(entry.template())));
         }
-        let ApiListing { items, unreadable } = readable(what, listed, |entry| decoder.read(entry?));
+        let ApiListing { items, unreadable } = readable(TASKS, listed, |entry| decoder.read(entry?));
         let mut tasks = ApiListing { items: self.date_tasks(items).await, unreadable };
         keep_newest_of_slots(&mut tasks.items);
         if matches!(which, TaskFilter::History(_)) {

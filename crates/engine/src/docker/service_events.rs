@@ -14,44 +14,53 @@ use super::service_lists::is_own_name;
 
 /// How long to read past events. An engine whose clock is behind sends them at once, but then keeps the stream open.
 const EVENTS_TIMEOUT: Duration = Duration::from_secs(2);
-/// The maximum number of results. The engine stores 256 events, and each event can report both a new image and a new
-/// replica count.
-const MOST: usize = 512;
+/// The maximum number of events to read. The engine stores 256.
+const MOST: usize = 1024;
 
 impl Docker {
-    /// Returns the past events that the manager still has, oldest first. After an error or a timeout, returns the
-    /// events received so far.
-    pub(crate) async fn remembered_events(&self) -> Vec<Observation> {
-        let offset = self.clock_offset();
-        let until = offset.to_swarm(self.clock().now()).millis();
+    /// Returns the past events that the manager still has, oldest first, from the event `first` on. After an error or a
+    /// timeout, returns the events received so far.
+    pub(crate) async fn events_since(&self, first: Option<&DockerEvent>) -> Vec<DockerEvent> {
+        let until = self.clock_offset().to_swarm(self.clock().now()).millis();
+        let since = first.map_or(1, |event| event.time_nano / 1_000_000_000);
         // Do not filter by type. All types share one buffer, so the oldest event of any type shows how far back the
         // history reaches.
-        let query = format!("since=1&until={}.{:03}000000", until / 1000, until % 1000);
-        let mut found = Vec::new();
-        let mut returns = Vec::new();
-        let (mut oldest, mut left) = (None, BTreeMap::new());
+        let query = format!("since={since}&until={}.{:03}000000", until / 1000, until % 1000);
+        let mut events = Vec::new();
         let read = async {
             // Over SSH, the cluster watch and a followed log may hold all permits for endless streams, so use a slow
             // request's permit.
             let Ok(mut stream) = self.open_events(&query, LongRequest::Slow).await else { return };
-            while found.len() + returns.len() < MOST
+            while events.len() < MOST
                 && let Some(Ok(event)) = stream.next().await
             {
-                let at = offset.to_local(SwarmTime::from_millis(event.time_nano / 1_000_000));
-                oldest.get_or_insert(at);
-                match event.attributes.get("state.new").filter(|_| event.kind == "node").map(String::as_str) {
-                    Some("ready") => {
-                        returns.push(NodeReturn { node: event.id.as_str().into(), at, left: left.remove(&event.id) });
-                    }
-                    Some("down") => drop(left.entry(event.id.clone()).or_insert(at)),
-                    _ => {}
-                }
-                for kind in kinds(&event) {
-                    found.push(ServiceEvent { service: event.id.as_str().into(), name: event.name.clone(), at, kind });
-                }
+                events.push(event);
             }
         };
         let _ = tokio::time::timeout(EVENTS_TIMEOUT, read).await;
+        events
+    }
+
+    /// Returns what the past events tell about services and nodes.
+    pub(crate) async fn remembered_events(&self) -> Vec<Observation> {
+        let offset = self.clock_offset();
+        let mut found = Vec::new();
+        let mut returns = Vec::new();
+        let (mut oldest, mut left) = (None, BTreeMap::new());
+        for event in self.events_since(None).await {
+            let at = offset.to_local(SwarmTime::from_millis(event.time_nano / 1_000_000));
+            oldest.get_or_insert(at);
+            match event.attributes.get("state.new").filter(|_| event.kind == "node").map(String::as_str) {
+                Some("ready") => {
+                    returns.push(NodeReturn { node: event.id.as_str().into(), at, left: left.remove(&event.id) });
+                }
+                Some("down") => drop(left.entry(event.id.clone()).or_insert(at)),
+                _ => {}
+            }
+            for kind in kinds(&event) {
+                found.push(ServiceEvent { service: event.id.as_str().into(), name: event.name.clone(), at, kind });
+            }
+        }
         vec![Observation::OldestEvent(oldest), Observation::NodeReturns(returns), Observation::ServiceEvents(found)]
     }
 }

@@ -10,7 +10,7 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{DATABASE, GroupKey, GroupKind, STACK, Service};
 
 use super::client::{filters, strs};
-use super::read::{count_unreadable, entries, listing};
+use super::read::{count_unreadable, entries, listing, readable};
 use super::releases::{holds_key, is_key_service};
 use super::service_update::ServiceRevision;
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
@@ -57,9 +57,13 @@ impl Docker {
 
     /// Lists services like [`Docker::services`], and also counts the entries that cannot be decoded.
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
-        let (body, offset) = (self.get_services(ids).await?, self.clock_offset());
-        let mut list = listing(SERVICES, &body, |raw| json_decoder::service(raw, offset))?;
-        self.hide_own(&mut list.items, ids.is_none());
+        self.decode_services(&self.get_services(ids).await?, ids.is_none())
+    }
+
+    fn decode_services(&self, body: &[u8], is_whole: bool) -> Result<ApiListing<Service>, DockerError> {
+        let (entries, offset) = (entries(SERVICES, body)?, self.clock_offset());
+        let mut list = readable(SERVICES, in_halves(&entries, |raw| json_decoder::service(raw, offset)), identity);
+        self.hide_own(&mut list.items, is_whole);
         Ok(list)
     }
 
@@ -87,13 +91,17 @@ impl Docker {
 
     /// Lists the service with this name, and the services of the stack and the database with this name.
     pub(crate) async fn services_named(&self, name: &str) -> Result<Vec<Service>, DockerError> {
-        let of = |kind| GroupKey { kind, name: name.to_owned() };
-        let (stack, database, names) = (of(GroupKind::Stack), of(GroupKind::Database), [name]);
-        let by_name = [("name", &names[..])];
-        let (stack, database, named) =
-            tokio::try_join!(self.services_of(&stack), self.services_of(&database), self.specs(&by_name))?;
-        let named = named.into_iter().map(|now| now.service).filter(|service| service.name == name);
-        Ok(stack.into_iter().chain(database).chain(named).collect())
+        let list = async |filter: &str, value: String| {
+            let body = self.get_counted(&[(filter, &[&value])]).await?;
+            self.decode_services(&body, false).map(|list| list.items)
+        };
+        let (stack, database, mut named) = tokio::try_join!(
+            list("label", format!("{STACK}={name}")),
+            list("label", format!("{DATABASE}={name}")),
+            list("name", name.to_owned())
+        )?;
+        named.retain(|service| service.name == name);
+        Ok([stack, database, named].concat())
     }
 
     pub(crate) async fn services_of(&self, group: &GroupKey) -> Result<Vec<Service>, DockerError> {
@@ -128,11 +136,14 @@ impl Docker {
 
     /// Returns the raw JSON list of the services with `ids`, or of all services, including their task counts.
     async fn get_services(&self, ids: Option<&[ServiceId]>) -> Result<Bytes, DockerError> {
-        let path = match ids {
-            None => "/services?status=true".to_owned(),
-            Some(ids) => format!("/services?status=true&{}", filters(&[("id", &strs(ids))])),
-        };
-        self.get_bytes(SERVICES, &path).await
+        match ids {
+            None => self.get_bytes(SERVICES, "/services?status=true").await,
+            Some(ids) => self.get_counted(&[("id", &strs(ids))]).await,
+        }
+    }
+
+    async fn get_counted(&self, wanted: &[(&str, &[&str])]) -> Result<Bytes, DockerError> {
+        self.get_bytes(SERVICES, &format!("/services?status=true&{}", filters(wanted))).await
     }
 
     /// Lists services like [`Docker::list_services`], but decodes only the entries that differ from `known`. Updates

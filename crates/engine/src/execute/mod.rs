@@ -228,6 +228,7 @@ pub async fn execute(
     control: ChangeChannels,
 ) -> Result<RunOutcome, StartRefusal> {
     let ExecutionStart { admitted, change, unfinished } = start;
+    let cluster = if admitted.plan().refresh { cluster.around(&admitted.plan().group) } else { cluster };
     let (mut run, begun) = if let Some(unfinished) = unfinished {
         let (order, unanswered) = (unfinished.order, unfinished.unanswered_failures());
         Box::pin(releases::recall_values(&cluster, admitted.plan())).await;

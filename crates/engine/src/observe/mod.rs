@@ -1,5 +1,5 @@
-//! Reads a swarm and produces the observations that make up a [`World`]. Start at [`observe`], which follows a swarm
-//! continuously, or at [`snapshot`], which reads it once.
+//! Reads a swarm and produces the observations that make up a [`pinnace_core::world::World`]. Start at [`observe`], which follows a swarm
+//! continuously, or at [`Cluster::world`], which reads it once.
 //!
 //! The console's first screen needs five calls: a ping, then in parallel the engine info, the nodes, the services and
 //! the journal's tickets. After that come the event stream, the running tasks, and the *task histories* (all tasks,
@@ -9,6 +9,7 @@
 //! active, and otherwise once a minute.
 //!
 //! - `session.rs` schedules the calls over one connection.
+//! - `snapshot.rs` reads the swarm once, and `kept_lists.rs` saves most of that work in a series of updates.
 //! - `task_poll_selector.rs` decides whose tasks to read.
 //! - `heartbeat_monitor.rs` notices when the owner of a change has stopped.
 //! - `manager_contact.rs` tracks whether the leader reaches the other managers.
@@ -18,24 +19,27 @@ use std::time::Duration;
 
 use pinnace_core::journal::{ChangeTicket, TicketContent, local_log};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{GroupKey, Node, Service, Task, TaskState};
+use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
+use pinnace_core::world::{ConnectionState, Observation};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+pub(crate) use self::kept_lists::KeptLists;
 use self::manager_contact::ManagerContact;
 pub(crate) use self::manager_contact::confirmed_nodes;
 use self::session::ObserverSession;
-use self::task_poll_selector::TaskPollSelector;
+pub(crate) use self::snapshot::snapshot;
 use crate::cluster::Cluster;
-use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
-use crate::journal::{Journal, is_given_up};
+use crate::docker::{Docker, DockerError, TaskFilter};
+use crate::journal::Journal;
 
 mod heartbeat_monitor;
+mod kept_lists;
 mod manager_contact;
 mod session;
+mod snapshot;
 mod task_poll_selector;
 
 /// The maximum number of services to read, or to read task histories for, in one request.
@@ -125,62 +129,6 @@ pub async fn hint(docker: &Docker, fault: &DockerError) -> String {
     }
 }
 
-/// Reads a cluster once, for a command-line command.
-///
-/// Task histories are read for services that look unhealthy and for those that `wanted` selects. If `all_running` is
-/// true, all tasks that should be running are listed too.
-///
-/// # Errors
-/// Fails if the nodes, services or tasks cannot be read. An unreadable journal or engine info is not an error.
-pub async fn snapshot(
-    cluster: &Cluster,
-    all_running: bool,
-    wanted: impl Fn(&Service) -> bool,
-) -> Result<Vec<Observation>, DockerError> {
-    let docker = &cluster.docker;
-    docker.ping().await?;
-    let (info, nodes, services, tickets) =
-        tokio::join!(docker.info(), confirmed_nodes(docker), docker.list_services(None), tickets(&cluster.journal));
-    let (ApiListing { items: nodes, unreadable: odd_nodes }, ApiListing { items: services, unreadable: odd_services }) =
-        (nodes?, services?);
-    let mut memory = TaskPollSelector::default();
-    let bad_nodes = memory.nodes(&nodes);
-    let mut histories: BTreeSet<ServiceId> =
-        services.iter().filter(|service| wanted(service)).map(|service| service.id.clone()).collect();
-    histories.extend(memory.services(&services));
-    let mut seen = vec![Observation::Link(ConnectionState::Live)];
-    seen.extend(info.ok().map(|info| Observation::Engine(info.engine)));
-    seen.push(Observation::Nodes(nodes));
-    seen.push(Observation::Services(services));
-    seen.extend(docker.keeps_releases().then_some(Observation::KeepsReleases(true)));
-    seen.push(Observation::Unreadable(ApiList::Nodes, odd_nodes));
-    seen.push(Observation::Unreadable(ApiList::Services, odd_services));
-    match tickets {
-        Ok(tickets) => {
-            let is_left =
-                |ticket: &&ChangeTicket| !ticket.labels.state.is_terminal() && is_given_up(ticket, docker.process());
-            let left: Vec<ChangeTicket> = tickets.iter().filter(is_left).cloned().collect();
-            seen.push(Observation::Tickets(tickets));
-            seen.extend(left.into_iter().map(|slot| Observation::Silent(Box::new(slot))));
-        }
-        Err(fault) => seen.push(unreadable(&fault)),
-    }
-    for node in &bad_nodes {
-        histories.extend(left_running(&docker.tasks(TaskFilter::On(node)).await?));
-    }
-    if all_running {
-        let ApiListing { items: tasks, unreadable } = docker.list_tasks(TaskFilter::Running).await?;
-        seen.push(Observation::Unreadable(ApiList::Tasks, unreadable));
-        histories.extend(memory.running(None, &tasks, docker.clock().now()));
-        seen.push(Observation::Running { of: None, tasks });
-    }
-    let histories: Vec<ServiceId> = histories.into_iter().collect();
-    let histories = histories_of(docker, &histories).await?;
-    seen.extend(histories.into_iter().map(|(service, tasks)| Observation::Tasks { service, tasks }));
-    seen.push(Observation::Calls(docker.call_health().borrow().clone()));
-    Ok(seen)
-}
-
 /// Returns the services of the tasks that were last reported as running. Used for the tasks of a node that is not
 /// ready.
 fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
@@ -264,32 +212,6 @@ fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -
 }
 
 impl Cluster {
-    /// Reads the whole swarm once, including the task histories of services that look unhealthy.
-    pub async fn world(&self) -> Result<World, DockerError> {
-        let mut observations = snapshot(self, true, |_| false).await?;
-        self.docker.sample_connected_clock().await;
-        // The tasks are read last. If they reveal that the current manager's clock is off, the earlier observations
-        // have wrong times and must be read again.
-        let is_misdated = |node: &Node| node.clock_offset != self.docker.clock_offset();
-        if observations.iter().any(|seen| matches!(seen, Observation::Nodes(nodes) if nodes.iter().any(is_misdated))) {
-            observations = Box::pin(snapshot(self, true, |_| false)).await?;
-        }
-        let mut world = World::default();
-        for seen in observations {
-            world.apply(seen, self.docker.clock().now());
-        }
-        Ok(world)
-    }
-
-    /// Reads only the services of the group or the service that has exactly this name. Returns `None` if there is none.
-    pub async fn only_named(&self, name: &str) -> Result<Option<World>, DockerError> {
-        self.docker.ping().await?;
-        let mut world = World::default();
-        let (services, ()) = tokio::join!(self.docker.services_named(name), self.docker.sample_connected_clock());
-        world.apply(Observation::Services(services?), self.docker.clock().now());
-        Ok((!world.services.is_empty()).then_some(world))
-    }
-
     /// Reads the deploys that other tools made to a group, as recorded in the swarm's journal and in this machine's
     /// local log. The result also includes the other events in the local log.
     ///
@@ -693,7 +615,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_snapshot_for_a_verb() {
         let server = FakeEngine::new(answer);
-        let seen = snapshot(&cluster(&server), true, |_| false).await.unwrap();
+        let seen = snapshot(&cluster(&server)).await.unwrap();
         let mut world = World::default();
         for one in seen {
             world.apply(one, Time(1_795_166_000_000));

@@ -14,6 +14,7 @@ pub(super) mod unfinished;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures_util::future::OptionFuture;
 use pinnace_core::admission::Acknowledgement;
 use pinnace_core::diagnosis::change_watch::WatchedChange;
 use pinnace_core::diagnosis::running_logs::lately_deployed;
@@ -67,17 +68,16 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         // Comparing secrets requires a write, and the plan depends on the result.
         admit_journal_write(&session, args.how.apply.ack.cluster.as_deref()).await?;
     }
-    if args.how.dry_run {
-        releases::warn_of_loss(&session, Some(&group)).await;
-    } else {
+    if !args.how.dry_run {
         releases::report_loss(&session, &world, Some(&group)).await;
     }
     // `propose` runs again after an earlier change has ended, but Docker's warnings should be printed only once.
     let warned = std::sync::Once::new();
     let is_first = world.members(&group).next().is_none();
     let propose = || async {
-        let writes =
-            awaiting(&session, "Docker to look up each image in its registry", docker.rehearse(&command)).await;
+        let rehearsal = awaiting(&session, "Docker to look up each image in its registry", docker.rehearse(&command));
+        let loss = OptionFuture::from(args.how.dry_run.then(|| releases::warn_of_loss(&session, Some(&group))));
+        let (writes, _) = tokio::join!(rehearsal, loss);
         let writes = docker_errors::explain(writes, &command.input)?;
         // Docker's warnings are about the file, so they would otherwise be repeated on every deploy.
         if args.how.dry_run || session.is_verbose || is_first {

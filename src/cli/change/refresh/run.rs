@@ -117,7 +117,7 @@ impl<'a> RefreshRun<'a> {
 
     async fn take_turn(&mut self, at: usize) -> Result<(), StartFailure> {
         let (session, goal) = (self.session, &self.goals[&at]);
-        let mut world = session.world().await?;
+        let mut world = session.world_around(goal.group()).await?;
         self.facts.forget_databases(goal.group());
         self.facts.expire_for_next_plan();
         let mut draft =

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use pinnace_core::swarm::GroupKey;
+
 use super::*;
 
 const TRIP: Duration = Duration::from_millis(80);
@@ -32,11 +34,93 @@ async fn a_plan_or_a_diagnosis_of_thirty_services_takes_at_most_ten_round_trips(
         &["history"],
         &["prune", "--dry-run"],
         &["status"],
+        &["set", "shop_s1", "--env-add", "A=1", "--dry-run"],
+        &["remove", "stack", "shop", "--dry-run"],
         &["why", "shop"],
     ] {
         all.push((args.join(" "), trips(&swarm, args).await));
     }
     assert!(all.iter().all(|(_, count)| *count <= 10), "{all:#?}");
+}
+
+/// Docker's own commands take three round trips.
+#[tokio::test(start_paused = true)]
+async fn the_nodes_and_one_spec_take_no_more_round_trips_than_with_docker() {
+    let swarm = stack_of(30).await;
+    assert_eq!((trips(&swarm, &["node", "ls"]).await, trips(&swarm, &["show", "service", "shop_s1"]).await), (2, 3));
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_plan_of_a_rotation_takes_at_most_ten_round_trips() {
+    let mut file = json!({ "configs": { "site": "b" } });
+    for nth in 0..30 {
+        file[format!("s{nth}")] = service("1");
+        file[format!("s{nth}")]["configs"] = json!(["site"]);
+    }
+    let (swarm, operator) = deployed(&file).await;
+    let content = operator.home().join("new-site");
+    std::fs::write(&content, "c").unwrap();
+    let rotation = trips(&swarm, &["rotate", "config", "shop_site", content.to_str().unwrap(), "--dry-run"]).await;
+    assert!(rotation <= 10, "{rotation}");
+}
+
+/// Returns a swarm of twenty standalone services, each of which has an update.
+async fn with_updates() -> Swarm {
+    let mut text = nodes_and_registry(3);
+    text.extend(["1.0.0", "1.0.1"].map(|tag| format!("[[image]]\nref = '{HUB}/app:{tag}'\nsalt = '{tag}'\n")));
+    text.extend(
+        (0..20).map(|nth| format!("[[service]]\nname = 's{nth:02}'\nimage = '{HUB}/app:1.0.0'\npinned = true\n")),
+    );
+    let swarm = Swarm::of(&text);
+    pass(400).await;
+    swarm
+}
+
+/// Counts the lists of services that had the first and the last service.
+fn whole_lists(operator: &Operator) -> usize {
+    let has = |call: &Call, name: &str| call.reply.contains(&format!("\"Name\":\"{name}\""));
+    operator
+        .calls()
+        .iter()
+        .filter(|call| call.path.ends_with("/services") && has(call, "s00") && has(call, "s19"))
+        .count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_updates_read_the_whole_swarm_only_once_a_minute() {
+    let (operator, began) = (with_updates().await.at("node-1"), tokio::time::Instant::now());
+    run(&operator, &["refresh"]).await.exit(0);
+    let (reads, minutes) = (whole_lists(&operator), began.elapsed().as_secs() / 60);
+    assert!(reads as u64 <= minutes + 3, "{reads} reads in {minutes} minutes");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_in_a_series_sees_what_others_have_done_to_any_service() {
+    let swarm = with_updates().await;
+    let operator = swarm.at("node-1");
+    let (whole, focused) =
+        (&operator.given.cluster, operator.given.cluster.around(&GroupKey::parse("service/s00").unwrap()));
+    let scale = |name, count: u64| meddle(&swarm, name, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(count));
+    let assert_same = async |reads: usize| {
+        pass(5).await;
+        let before = whole_lists(&operator);
+        let world = focused.world().await.unwrap();
+        assert_eq!(whole_lists(&operator) - before, reads);
+        let truth = whole.world().await.unwrap();
+        assert_eq!(world.services, truth.services);
+        assert!(world.services.keys().all(|id| world.running_tasks(id).eq(truth.running_tasks(id))));
+    };
+    scale("s00", 2);
+    assert_same(1).await;
+    scale("s01", 3);
+    assert_same(0).await;
+    swarm.ask("node-2", http::Method::DELETE, "/services/s02", &[]).await;
+    assert_same(0).await;
+    // These push the event of the first edit out of the engine's memory.
+    scale("s01", 1);
+    (0..300).for_each(|nth| meddle(&swarm, "s00", |spec| spec["Labels"]["nth"] = json!(nth.to_string())));
+    assert_same(1).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use self::look::{Look, WatchVerdict};
 use self::scope::Purpose;
 pub(crate) use self::scope::neighbours;
-pub use self::scope::{Patience, WatchedChange};
+pub use self::scope::{Patience, WatchedChange, surroundings};
 use crate::change::ServiceEffect;
 use crate::diagnosis::calls::has_proxy_image;
 use crate::diagnosis::running_logs::{first_write, log_query};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::change::Progress;
 use crate::diagnosis::calls::has_proxy_image;
 use crate::plan::{Direction, Plan, PlanKind, Step, StepState};
-use crate::swarm::{Database, GroupKey, Service};
+use crate::swarm::{Database, GroupKey, Service, ServiceId};
 use crate::time::Time;
 use crate::timeline::limits::USUAL_START;
 use crate::world::World;
@@ -268,6 +268,13 @@ pub(crate) fn neighbours<'a>(world: &'a World, group: &GroupKey, servers: &[&'a 
     let mut seen = BTreeSet::new();
     all.retain(|service| seen.insert(&service.id));
     all
+}
+
+/// Lists the services that a change to the group may harm, and those that they call.
+pub fn surroundings(world: &World, group: &GroupKey) -> BTreeSet<ServiceId> {
+    let near = neighbours(world, group, &Vec::from_iter(world.members(group)));
+    let called = near.iter().flat_map(|service| world.used_by(service));
+    near.iter().copied().chain(called).map(|service| service.id.clone()).collect()
 }
 
 /// Lists the services whose specs name one of the `servers`, and recursively the clients of those services.

@@ -83,8 +83,13 @@ impl Docker {
         let of_stack = [("label", &[label.as_str()][..])];
         let declared =
             writes.resources.keys().map(|(resource, name)| reader.resource(*resource, name).boxed()).collect();
-        let (present, networks, _) =
-            tokio::join!(reader.specs(&of_stack).boxed(), Networks::of(&reader).boxed(), together(declared));
+        let versions = [Resource::Secret, Resource::Config].map(|kind| reader.later_versions(kind).boxed());
+        let (present, networks, ..) = tokio::join!(
+            reader.specs(&of_stack).boxed(),
+            Networks::of(&reader).boxed(),
+            together(declared),
+            together(versions.into())
+        );
         let (present, mut networks, api) = (present?, networks?, self.api().await?);
         let mut proposal = Proposal {
             rotation: Box::pin(self.choose_versions(&reader, command, &present, &mut writes)).await?,

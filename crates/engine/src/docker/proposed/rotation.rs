@@ -87,23 +87,24 @@ impl Docker {
         may_write: bool,
     ) -> Result<Vec<(GroupKey, Proposal)>, DockerError> {
         let (kind, word) = (new.resource, new.resource.word());
-        let read = self.get::<Value>(&format!("reading a {word}"), &format!("/{word}s/{}", encoded(&new.name))).await;
+        let (reader, what, path) =
+            (self.remembering(), format!("reading a {word}"), format!("/{word}s/{}", encoded(&new.name)));
+        let (read, users, later) =
+            tokio::join!(reader.get::<Value>(&what, &path), self.specs(&[]), self.later_versions(kind));
         let named = if_found(read)?.filter(|found| found["ID"] == new.name).map(|found| text(&found, "/Spec/Name"));
         let base = Rotation::base_of(named.as_ref().unwrap_or(&new.name));
         let old_names = |now: &ServiceRevision| {
             let own = now.service.names.references.iter().filter(|own| own.kind.word() == kind.word());
             own.map(|own| own.name.clone()).filter(|name| Rotation::base_of(name) == base).collect::<BTreeSet<_>>()
         };
-        let mut users = self.specs(&[]).await?;
+        let mut users = users?;
         users.retain(|now| !old_names(now).is_empty());
         users.sort_by_cached_key(|now| (GroupKey::of(&now.service), now.service.name.clone()));
         let Some(model) = users.first().and_then(|now| old_names(now).pop_first()) else { return Ok(Vec::new()) };
 
-        let path = format!("/{}s?{}", kind.word(), filters(&[("label", &[VERSION_OF])]));
-        let later: Option<Vec<Value>> = self.get("reading the versions of configs and secrets", &path).await?;
         let used = users.iter().flat_map(|now| ids(&now.spec)).collect();
-        let versions = self.versions(kind, base, &later.unwrap_or_default(), &used).await?;
-        let mut spec = self.resource(kind, &model).await?.map_or_default(|found| found["Spec"].clone());
+        let versions = reader.versions(kind, base, &later?, &used).await?;
+        let mut spec = reader.resource(kind, &model).await?.map_or_default(|found| found["Spec"].clone());
         set(&mut spec, "/Data", Some(STANDARD.encode(&new.data).into()));
         set(&mut spec, "/Name", Some(base.into()));
         let existing = match kind {
@@ -112,10 +113,10 @@ impl Docker {
         };
         let name = match &existing {
             Some(name) => name.clone(),
-            None => self.free_name(kind, base, &versions, &BTreeMap::new()).await?,
+            None => reader.free_name(kind, base, &versions, &BTreeMap::new()).await?,
         };
 
-        let (reader, mut proposals) = (self.remembering(), Vec::<(GroupKey, Proposal)>::new());
+        let mut proposals = Vec::<(GroupKey, Proposal)>::new();
         for members in users.chunk_by(|one, other| GroupKey::of(&one.service) == GroupKey::of(&other.service)) {
             let mut proposal = Proposal { rotates: Some(name.clone()), ..Proposal::default() };
             for now in members {
@@ -148,17 +149,12 @@ impl Docker {
     ) -> Result<Rotation, DockerError> {
         let mut rotation = Rotation::default();
         let used: BTreeSet<String> = services.iter().flat_map(|now| ids(&now.spec)).collect();
-        let later = async |kind: Resource| {
-            let path = format!("/{}s?{}", kind.word(), filters(&[("label", &[VERSION_OF])]));
-            self.get::<Option<Vec<Value>>>("reading the versions of configs and secrets", &path).await
-        };
-        let (secrets, configs) = tokio::join!(later(Resource::Secret), later(Resource::Config));
-        for (kind, later) in [(Resource::Secret, secrets), (Resource::Config, configs)] {
+        for kind in [Resource::Secret, Resource::Config] {
             let declared: Vec<_> = writes.resources.clone().into_iter().filter(|((own, _), _)| *own == kind).collect();
-            let later = match later {
+            let later = match reader.later_versions(kind).await {
                 // A proxy may block the secrets or configs API. Ignore that if the stack file uses none.
                 Err(_) if declared.is_empty() => continue,
-                listed => listed?.unwrap_or_default(),
+                listed => listed?,
             };
             let own = later.iter().filter(|found| found["Spec"]["Labels"][STACK] == *command.stack);
             let mut old: BTreeSet<String> =
@@ -185,6 +181,12 @@ impl Docker {
             rotation.superseded.extend(old.into_iter().map(|name| (kind, name)));
         }
         Ok(rotation)
+    }
+
+    /// Lists all configs or secrets that a rotation has created.
+    pub(super) async fn later_versions(&self, kind: Resource) -> Result<Vec<Value>, DockerError> {
+        let path = format!("/{}s?{}", kind.word(), filters(&[("label", &[VERSION_OF])]));
+        Ok(self.get::<Option<_>>("reading the versions of configs and secrets", &path).await?.unwrap_or_default())
     }
 
     /// Lists the existing versions of the config or secret `base`. The current version comes first: the newest that the
