@@ -25,7 +25,7 @@ pub use self::remark::{Remark, RemarkFrequency, RemarkKind};
 pub use self::undo::{RefreshUndo, began, last_refresh, next_began};
 pub use self::units::goals;
 use self::units::units;
-pub use self::vetting::{objection, risks_data};
+pub use self::vetting::{Verdicts, objection, risks_data};
 use crate::diagnosis::ServiceReport;
 use crate::history::{FailedBuilds, RolledBack, was_replaced_by_choice};
 use crate::image::registry::{Build, FactQuery, Facts, is_answered};

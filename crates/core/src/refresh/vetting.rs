@@ -1,10 +1,12 @@
 //! Plans the updates that a refresh has chosen, and drops any update whose plan shows a risk or an error.
 
+use std::collections::BTreeMap;
+
 use super::{Refresh, Remark, RemarkKind, goals};
 use crate::admission::{Acknowledgement, Consent, Need, plan_needs};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::Facts;
-use crate::plan::{PlanOptions, StepAction};
+use crate::plan::{Goal, PlanOptions, StepAction};
 use crate::planner::{PlanDraft, plan};
 use crate::text::command::{Command, Flag};
 use crate::text::hint::Hint;
@@ -17,18 +19,27 @@ pub fn risks_data(finding: &Finding) -> bool {
     [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
 }
 
+/// The objection to each update that has been planned completely, by the update's services and images.
+pub type Verdicts = BTreeMap<BTreeMap<String, String>, Option<Remark>>;
+
 impl Refresh {
-    /// Plans the chosen updates, and drops the updates that `pinnace refresh` would skip if run without flags.
+    /// Plans the chosen updates, and drops the updates that `pinnace refresh` would skip if run without flags. An
+    /// update that is in `known` is not planned again.
     #[must_use]
-    pub fn vetted(mut self, world: &World, facts: &Facts, now: Time) -> Self {
+    pub fn vetted(mut self, known: &mut Verdicts, world: &World, facts: &Facts, now: Time) -> Self {
         if !self.wants.is_empty() {
             return self;
         }
         for goal in goals(world, &self.chosen, now) {
-            let mut draft = plan(&goal, &PlanOptions::offered_for(&goal), world, facts, now);
-            if !draft.wants.is_empty() {
+            let Goal::Refresh { images, .. } = &goal else { continue };
+            if !known.contains_key(images) {
+                let mut draft = plan(&goal, &PlanOptions::offered_for(&goal), world, facts, now);
+                if draft.wants.is_empty() {
+                    known.insert(images.clone(), objection(&draft, &Consent::default()));
+                }
                 self.wants.append(&mut draft.wants);
-            } else if let Some(remark) = objection(&draft, &Consent::default()) {
+            }
+            if let Some(remark) = known.get(images).cloned().flatten() {
                 self.chosen
                     .retain(|id, _| world.services.get(id).is_some_and(|own| !remark.services.contains(&own.name)));
                 self.remarks.push(remark);

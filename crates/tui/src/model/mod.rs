@@ -24,6 +24,7 @@ pub mod banner;
 pub mod changes;
 pub mod clusters;
 pub mod nodes;
+pub(crate) mod pace;
 pub(crate) mod permanent_fix;
 pub(crate) mod returned;
 pub(crate) mod rollback;

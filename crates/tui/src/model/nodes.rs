@@ -1,9 +1,12 @@
 //! The node that the operator is viewing, and the tasks on a node.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use pinnace_core::report::node_report::{NodeReport, node_report};
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::report::node_report::{NodeReport, node_report, node_report_queries};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
 use pinnace_core::time::Time;
@@ -11,6 +14,7 @@ use pinnace_core::world::World;
 
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
+use crate::model::pace::Pace;
 use crate::model::tasks::{is_bad, is_past};
 
 /// A node that the operator is viewing, with its latest report.
@@ -23,25 +27,42 @@ pub struct WatchedNode {
     /// When the operator started viewing the node. Tasks that were read earlier may be out of date.
     pub opened: Time,
     pub report: Option<Arc<NodeReport>>,
+    /// What the report still needs.
+    pub(crate) queries: BTreeSet<FactQuery>,
+    /// The node's tasks, in the order of [`listed_tasks`].
+    pub(crate) tasks: Vec<Task>,
+    pace: Pace,
 }
 
 impl WatchedNode {
     pub(crate) fn new(cluster: ClusterId, node: &Node, now: Time) -> Self {
-        Self { cluster, node: node.id.clone(), name: node.hostname.clone(), opened: now, report: None }
+        Self {
+            cluster,
+            node: node.id.clone(),
+            name: node.hostname.clone(),
+            opened: now,
+            report: None,
+            queries: BTreeSet::new(),
+            tasks: Vec::new(),
+            pace: Pace::default(),
+        }
     }
 
-    /// Rebuilds the node's report if there is none yet, or if new observations have arrived.
+    /// Rebuilds the node's report and list of tasks at first, and after new observations.
     pub(crate) fn follow_up(&mut self, model: &Model, has_news: bool) {
-        if has_news || self.report.is_none() {
-            self.report =
-                node_report(&model.clusters[self.cluster].world, &self.node, self.opened, model.now).map(Arc::new);
+        let world = &model.clusters[self.cluster].world;
+        let cost = Duration::from_micros((30 * self.tasks.len() + 2 * world.services.len()) as u64);
+        if self.pace.is_due(has_news, cost, model.now) {
+            self.report = node_report(world, &self.node, self.opened, model.now).map(Arc::new);
+            self.queries = node_report_queries(world, &self.node);
+            self.tasks = listed_tasks(world, self).into_iter().cloned().collect();
         }
     }
 }
 
 /// Lists a node's tasks in this order: stopping tasks, running tasks (those with errors first), and ended tasks (newest
 /// first). The list may be incomplete until the node's full task list has been read.
-pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<&'a Task> {
+fn listed_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<&'a Task> {
     let mut tasks: Vec<&Task> = if let Some(tasks) = world.tasks_on_node(&watched.node, watched.opened) {
         tasks.iter().collect()
     } else {

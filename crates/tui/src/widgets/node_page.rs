@@ -9,7 +9,7 @@ use ratatui::Frame;
 use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
-use crate::model::nodes::{self, WatchedNode};
+use crate::model::nodes::WatchedNode;
 use crate::motion::ListState;
 use crate::widgets::doc::Keys;
 use crate::widgets::pane::{Pane, Title};
@@ -41,14 +41,14 @@ pub(crate) fn view(
 ) {
     let (cluster, panes) = (&model.clusters[watched.cluster], panes(model));
     let world = &cluster.world;
-    let tasks = nodes::watched_tasks(world, watched);
+    let tasks = &watched.tasks;
     let columns = task_table::columns(
         Column::new("TASK", Fit::Name).sized(cluster.widest.label() + ".10".len()),
         0,
         Column::new("IMAGE", Fit::Optional).sized(cluster.widest.tag + "@1234".len()),
     );
     let mut table = Table::paged(columns, &panes, scroll.unwrap_or_default(), tasks.len(), |at| {
-        task_table::row(model, world, tasks[at], &name(world, tasks[at]), "")
+        task_table::row(model, world, &tasks[at], &name(world, &tasks[at]), "")
     });
     table.selected = table.selected.filter(|_| scroll.is_some());
     if tasks.is_empty() {

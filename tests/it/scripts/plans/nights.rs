@@ -88,6 +88,27 @@ async fn the_console_marks_nothing_that_the_command_leaves_out() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_long_list_of_updates_is_not_planned_again_for_each_event_but_is_right_when_it_is_used() {
+    let fleet = (0..200).fold(Fleet::new().app("a", ""), |fleet, nth| fleet.service(&format!("t{nth}_a"), "a", ""));
+    let swarm = Swarm::of(&fleet.text);
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the list", 10, |text| text.contains("200 services")).await;
+    desk.press("u");
+    desk.wait("the marks", 60, |text| text.contains("plan (200)")).await;
+    desk.press("ctrl-r");
+    desk.idle(2).await;
+    meddle(&swarm, "t7_a", |spec| spec["Labels"]["pinnace.update"] = json!("digest"));
+    desk.idle(2).await;
+    assert!(desk.text().contains("200 marked"), "{}", desk.text());
+    desk.press("enter");
+    desk.wait("the notice", 5, |text| text.contains("199 marked") && text.contains("the list has just changed")).await;
+    desk.idle(2).await;
+    desk.press("enter");
+    desk.wait("the plans", 30, |text| text.contains("199") && text.contains("apply")).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn databases_and_other_servers_go_before_their_clients() {
     let uses =
         |host: &str| format!("networks = ['s_net']\nspec.TaskTemplate.ContainerSpec.Env = ['URL=http://{host}:80']");

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
-use pinnace_core::report::node_report::node_report_queries;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
 use pinnace_pages::Doc;
@@ -14,7 +13,7 @@ use ratatui::Frame;
 use crate::action::{Action, KeyContext};
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, open_in};
-use crate::model::nodes::{self, WatchedNode};
+use crate::model::nodes::WatchedNode;
 use crate::model::selection::Selection;
 use crate::model::tasks::is_bad;
 use crate::model::timeline::HistoryScope;
@@ -57,8 +56,7 @@ impl Screen for NodeScreenState {
         let node = cluster_state.world.nodes.get(&self.watched.node).map(|node| node.id.clone());
         let nothing =
             Selection { node, rolls_back_nodes: true, ..Selection::new(self.watched.cluster, Unavailable::NoRow) };
-        let tasks = nodes::watched_tasks(&cluster_state.world, &self.watched);
-        let Some(task) = tasks.get(self.scroll.at) else { return nothing };
+        let Some(task) = self.watched.tasks.get(self.scroll.at) else { return nothing };
         let selection =
             Selection { task: Some(task.id.clone()), ..nothing }.with_service(cluster_state, &task.service, "");
         let Some(service) = cluster_state.world.services.get(task.service.as_str()) else { return selection };
@@ -76,8 +74,7 @@ impl Screen for NodeScreenState {
             Action::Open => commands::open_service(selection),
 
             Action::NextTrouble | Action::PreviousTrouble => {
-                let tasks = nodes::watched_tasks(&model.clusters[cluster].world, &self.watched);
-                local_if(tasks.into_iter().any(is_bad), action, Unavailable::NothingWrong)
+                local_if(self.watched.tasks.iter().any(is_bad), action, Unavailable::NothingWrong)
             }
             _ => resolve_common(model, selection, action),
         }
@@ -85,7 +82,7 @@ impl Screen for NodeScreenState {
 
     fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
         let (page, world) = (node_page::panes(model).page(), &model.clusters[self.watched.cluster].world);
-        let listed = nodes::watched_tasks(world, &self.watched);
+        let listed = &self.watched.tasks;
         match action {
             Action::Details => {
                 let (name, doc) = (clean(&self.watched.name), node_page::doc(model, &self.watched, Doc::default()));
@@ -98,7 +95,7 @@ impl Screen for NodeScreenState {
                 ActionOutcome::show(Some(details))
             }
             Action::NextTrouble | Action::PreviousTrouble => {
-                let bad: Vec<bool> = listed.into_iter().map(is_bad).collect();
+                let bad: Vec<bool> = listed.iter().map(is_bad).collect();
                 to_next(&mut self.scroll, &bad, page, action == Action::NextTrouble);
                 ActionOutcome::Handled
             }
@@ -128,13 +125,12 @@ impl Screen for NodeScreenState {
         self.watched.follow_up(model, news.knowledge);
     }
 
-    fn wanted_facts(&self, model: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
-        node_report_queries(&model.clusters[cluster].world, &self.watched.node)
+    fn wanted_facts(&self, _: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        self.watched.queries.clone()
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let count = nodes::watched_tasks(&model.clusters[self.watched.cluster].world, &self.watched).len();
-        Click::on_row(&node_page::panes(model), self.scroll, count, column, row)
+        Click::on_row(&node_page::panes(model), self.scroll, self.watched.tasks.len(), column, row)
     }
 
     fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {

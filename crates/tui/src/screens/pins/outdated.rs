@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::finding::Severity;
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::refresh::{self, Refresh, RemarkKind};
+use pinnace_core::refresh::{self, Refresh, RemarkKind, Verdicts};
 use pinnace_core::report::updates::{self, Level};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
@@ -23,6 +24,7 @@ use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::pace::{Pace, cost_of_plans};
 use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
@@ -66,7 +68,11 @@ pub struct OutdatedState {
     /// True once the operator has moved the cursor. Until then, the cursor stays on the first row, which changes as
     /// answers arrive.
     has_moved: bool,
-    is_outdated: bool,
+    /// Spaces out the plans of all updates, whose results are kept in `verdicts`.
+    pace: Pace,
+    verdicts: Verdicts,
+    /// The number of marked rows, and their groups.
+    marked: (usize, BTreeSet<GroupKey>),
 }
 
 impl OutdatedState {
@@ -81,7 +87,9 @@ impl OutdatedState {
             marks: AutomaticMarks::Unattended,
             own_marks: BTreeSet::new(),
             has_moved: false,
-            is_outdated: true,
+            pace: Pace::default(),
+            verdicts: Verdicts::new(),
+            marked: (0, BTreeSet::new()),
         }
     }
 
@@ -93,7 +101,8 @@ impl OutdatedState {
         let refresh =
             Refresh::choose(&services().collect::<Vec<_>>(), Level::Patch, &mut self.table.survey, world, facts);
         let unvetted = (self.marks != AutomaticMarks::Unattended).then(|| refresh.chosen.clone());
-        let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh.vetted(world, facts, model.now);
+        let Refresh { rows: mut all, chosen, remarks, wants, base_queries } =
+            refresh.vetted(&mut self.verdicts, world, facts, model.now);
         let chosen = unvetted.unwrap_or(chosen);
         self.summary = updates::news(&all);
         self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
@@ -125,12 +134,18 @@ impl OutdatedState {
         if self.marks != AutomaticMarks::None {
             self.mark_choice(model);
         }
+        self.count_marks();
+    }
+
+    fn count_marks(&mut self) {
+        self.marked = (self.marked().count(), self.marked().map(|row| row.group.clone()).collect());
     }
 
     /// Marks a row with the image that the operator has chosen for it.
     pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
         self.own_marks.extend(self.table.row().into_iter().flat_map(|row| row.services.clone()));
         self.table.set_pin(model, target, image);
+        self.count_marks();
     }
 
     fn marked(&self) -> impl Iterator<Item = &PinRow> {
@@ -237,7 +252,7 @@ impl Screen for OutdatedState {
         let nothing = |why: &str| Unavailable::Obstacle(why.to_owned());
         let row = self.table.row();
         let has_update = row.is_some_and(|row| self.table.offer(row).is_some() || self.table.is_edited(row));
-        let has_marks = self.marked().next().is_some();
+        let has_marks = self.marked.0 > 0;
         let is_reading = self.wants.iter().any(FactQuery::is_for_cluster)
             || row.is_some_and(|row| !self.table.drafts.contains_key(&row.group));
         match action {
@@ -272,12 +287,22 @@ impl Screen for OutdatedState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
+        // The marks of a long list may be out of date, and must be right when they are planned.
+        if matches!(action, Action::Open | Action::Plan) && self.pace.is_behind() {
+            (self.pace, self.verdicts) = (Pace::done_at(model.now), Verdicts::new());
+            self.look(model);
+            if self.resolve(model, &self.selection(model), action).is_err() {
+                model.say(Severity::Info, "the list has just changed", "check it, then press the key again");
+                return ActionOutcome::Handled;
+            }
+        }
         self.has_moved = true;
         if matches!(action, Action::Mark | Action::Left | Action::Right) {
             self.own_marks.extend(self.table.row().into_iter().flat_map(|row| row.services.clone()));
         }
         match (action, self.table.row().cloned()) {
             (Action::Open | Action::Plan, _) => return ActionOutcome::Then(self.plan(model)),
+            (Action::Left | Action::Right, _) => drop(self.table.run(model, action)),
             (Action::Details, _) => return ActionOutcome::show(table::view::details(model, &self.table)),
             (Action::MarkAll, _) => self.toggle_choice(model),
             (Action::Mark, Some(row)) => {
@@ -290,11 +315,12 @@ impl Screen for OutdatedState {
             }
             _ => return ActionOutcome::handled(self.table.run(model, action)),
         }
+        self.count_marks();
         ActionOutcome::Handled
     }
 
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
-        let marked = Some(self.marked().count()).filter(|count| *count > 0);
+        let marked = Some(self.marked.0).filter(|count| *count > 0);
         let mut parts = Vec::from_iter(marked.map(|count| (StyleRole::Accent, format!("{count} marked"))));
         parts.extend(table::view::finding_counts(&self.table));
         parts.push((StyleRole::Text, self.summary.clone()));
@@ -309,7 +335,7 @@ impl Screen for OutdatedState {
     }
 
     fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        match (action, self.marked().count()) {
+        match (action, self.marked.0) {
             (Action::Open, marked @ 1..) => Some(format!("({marked})")),
             (Action::MarkAll, _) => Some(if self.has_marked_all() { "or none" } else { "fixes" }.to_owned()),
             _ => None,
@@ -318,18 +344,21 @@ impl Screen for OutdatedState {
 
     fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         // Below a plan, nobody sees the list, and judging it plans every update again.
-        self.is_outdated |= news.knowledge;
         if !news.is_on_top {
-            return;
+            return self.pace.note(news.knowledge);
         }
-        let has_news = std::mem::take(&mut self.is_outdated);
+        let is_due = self.pace.is_due(news.knowledge, cost_of_plans(self.table.rows.len()), model.now);
+        if is_due {
+            self.verdicts.clear();
+        }
+        // An answer that the screen waits for is shown at once.
+        let has_news = is_due || (news.knowledge && !(self.wants.is_empty() && self.choice_queries.is_empty()));
         if has_news {
             self.look(model);
         }
         // Check only the marked groups, because registries count image lookups as pulls.
-        let groups: BTreeSet<GroupKey> = self.marked().map(|row| row.group.clone()).collect();
         for (group, text) in &mut self.table.drafts {
-            if groups.contains(group) {
+            if self.marked.1.contains(group) {
                 (text.has_news, text.edited) = (text.has_news || has_news, None);
                 text.check(group, &model.clusters[self.table.cluster]);
             } else {
@@ -339,7 +368,7 @@ impl Screen for OutdatedState {
     }
 
     fn refresh(&mut self, _: &Model) {
-        self.table.survey.reach = DateReach::All;
+        (self.table.survey.reach, self.pace) = (DateReach::All, Pace::default());
     }
 
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {

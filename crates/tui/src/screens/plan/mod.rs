@@ -52,6 +52,7 @@ use crate::clipboard::copy;
 use crate::model::Model;
 use crate::model::changes::PauseMode;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
+use crate::model::pace::{Pace, cost_of_plans};
 use crate::model::selection::{FixSource, SelectedReplicas, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::motion;
@@ -71,6 +72,7 @@ pub struct PlanState {
     pub(crate) edits: Vec<Hotfix>,
     /// The group's epoch and the time when the plan was last compared with the swarm.
     looked: Option<(u64, Time)>,
+    pace: Pace,
     /// The plan on the screen. It is frozen once all its queries are answered.
     pub shown: PlanDraft,
     /// When the plan began waiting for answers to its queries, or `None` if it is not waiting.
@@ -153,6 +155,7 @@ impl PlanState {
             follows: None,
             edits: Vec::new(),
             looked: None,
+            pace: Pace::done_at(now),
         };
         state.completed();
         state
@@ -628,9 +631,14 @@ impl Screen for PlanState {
     }
 
     fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
-        if news.knowledge {
+        // In a long series, complete plans are checked less often. Each is checked again at its turn.
+        let cost = cost_of_plans(self.each().count());
+        let is_due = self.pace.is_due(news.knowledge, cost, model.now);
+        if is_due || news.knowledge {
             self.each_mut(|plan| {
-                if plan.may_have_changed(&model.clusters[plan.cluster], model.now) {
+                if (is_due || plan.fresh != Freshness::UpToDate)
+                    && plan.may_have_changed(&model.clusters[plan.cluster], model.now)
+                {
                     plan.look(&model.clusters[plan.cluster], model.now);
                 }
                 plan.note_wait(model.now);

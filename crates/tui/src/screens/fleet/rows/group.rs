@@ -2,7 +2,7 @@
 //!
 //! Start reading at `gather`. [`RowCache`] holds the cached rows and drift.
 
-use std::cell::OnceCell;
+use std::cell::{LazyCell, OnceCell};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +36,8 @@ pub(super) struct ListedGroup<'a> {
     pub key: &'a GroupKey,
     /// The ids of all of the group's services, including those that the filter hides.
     ids: &'a [ServiceId],
+    /// True if the filter hides none of the services. Only then is the cache used.
+    is_whole: bool,
     pub summary: Arc<GroupSummary>,
     members: OnceCell<GroupMembers<'a>>,
 }
@@ -103,20 +105,20 @@ pub(super) struct GroupLayout {
 
 /// Collects the groups that match the filter, using cached summaries where possible.
 pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
-    let is_kept = view.filter.is_empty();
     let listed = |(key, ids): (&'a GroupKey, &'a [ServiceId])| {
-        if is_kept && let Some(summary) = view.cache.borrow_mut().group(key) {
-            return Some(ListedGroup { key, ids, summary, members: OnceCell::new() });
+        let is_whole = view.filter.is_empty() || view.lists_whole(key);
+        if is_whole && let Some(summary) = view.cache.borrow_mut().group(key) {
+            return Some(ListedGroup { key, ids, is_whole, summary, members: OnceCell::new() });
         }
         let members = GroupMembers::read(view, key);
         if members.services.is_empty() && members.missing.is_empty() {
             return None;
         }
         let summary = Arc::new(members.summary(view, key));
-        if is_kept {
+        if is_whole {
             view.cache.borrow_mut().keep_group(key, &summary);
         }
-        Some(ListedGroup { key, ids, summary, members: OnceCell::from(members) })
+        Some(ListedGroup { key, ids, is_whole, summary, members: OnceCell::from(members) })
     };
     view.world.groups().filter_map(listed).collect()
 }
@@ -153,9 +155,7 @@ impl<'a> GroupMembers<'a> {
         };
         let missing = view.world.missing(key).into_iter().filter(passes).collect();
         let pins = view.world.pins(key).ok().flatten().map(pins::read);
-        let has_drifted = |service: &Service| view.due(key, pins.as_ref(), service).is_some();
-        let passes =
-            |service: &&Service| view.filter.passes((view.world, view.facts), key, service, || has_drifted(service));
+        let passes = |service: &&Service| view.passes(key, || pins.as_ref(), service);
         let returned = returned::in_group(view.world, key).services;
         let member = |service: &'a Service| GroupMember {
             service,
@@ -353,7 +353,7 @@ impl<'a> ListedGroup<'a> {
         let layout = self.layout(view, density);
         // Bypass the cache if the rows depend on a filter, or on a cursor that keeps an otherwise hidden service
         // listed.
-        if !view.filter.is_empty() || (!layout.all && self.is_kept(view)) {
+        if !self.is_whole || (!layout.all && self.is_kept(view)) {
             return rows.extend(self.members(view).rows(view, self.key, layout));
         }
         if let Some(known) = view.cache.borrow().group_rows(self.key, layout) {
@@ -394,7 +394,7 @@ pub struct RowCache {
     rows: HashMap<ServiceId, Arc<ServiceRow>>,
     /// The pinned image of each drifted service, or `None` for a service that has not drifted.
     due: HashMap<ServiceId, Option<String>>,
-    /// The cached groups. They are only used while no filter is set.
+    /// The cached groups. They are not used for a group of which the filter hides a part.
     groups: HashMap<GroupKey, CachedGroup>,
     /// The visible groups, whose rows are always rebuilt at once.
     in_view: HashSet<GroupKey>,
@@ -498,6 +498,17 @@ impl RowCache {
 }
 
 impl<'a> FleetRowsInput<'a> {
+    fn passes<'p>(&self, group: &GroupKey, pins: impl Fn() -> Option<&'p PinDoc>, service: &Service) -> bool {
+        self.filter.passes((self.world, self.facts), group, service, || self.due(group, pins(), service).is_some())
+    }
+
+    /// True if the filter hides nothing of the group.
+    fn lists_whole(&self, group: &GroupKey) -> bool {
+        let pins = LazyCell::new(|| self.world.pins(group).ok().flatten().map(pins::read));
+        self.world.members(group).all(|service| self.passes(group, || pins.as_ref(), service))
+            && self.world.missing(group).is_empty()
+    }
+
     /// Returns the service's pinned image if the service runs a different image.
     pub(super) fn due(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Option<String> {
         let pins = pins?;
