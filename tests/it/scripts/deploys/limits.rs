@@ -17,6 +17,7 @@ async fn a_file_that_is_too_large_or_refers_to_one_is_refused() {
         ("services: {a: {image: app, env_file: [./big]}}", "big: the file is larger than 4 MB"),
         ("configs: {a: {file: big}}", "big: the file is larger than 4 MB"),
         ("secrets: {a: {file: big}}", "big: the file is larger than 4 MB"),
+        ("secrets: {a: {file: /dev/urandom}}", "urandom: the file is larger than 4 MB"),
         (&aliases, "with its aliases written out"),
     ] {
         let path = operator.home().join("stack.yml");

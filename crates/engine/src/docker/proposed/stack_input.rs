@@ -2,7 +2,9 @@
 //! twice.
 
 use std::collections::BTreeMap;
-use std::io::{self, Seek, Write};
+use std::fs::File;
+use std::io::{self, IsTerminal as _, Read as _, Seek, Write};
+use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -29,11 +31,20 @@ pub struct StackInput {
     pub mistake: Option<String>,
 }
 
-/// Refuses a large file before the Docker CLI reads it, which takes five times its size in memory. The CLI reports a missing one.
+/// Refuses a large file before the Docker CLI reads it, which takes five times its size in memory. The CLI reports a
+/// missing one. A device such as `/dev/urandom` has no size, so it is read up to the limit. A pipe can be read only once.
 fn check_size(path: &Path) -> Result<(), String> {
-    let kind = InputFileKind::EnvFile;
-    let is_large = path.metadata().is_ok_and(|file| file.len() > kind.limit());
-    if is_large { Err(format!("{}: {}", name_of(path), kind.too_large())) } else { Ok(()) }
+    let (kind, Ok(file)) = (InputFileKind::EnvFile, path.metadata()) else { return Ok(()) };
+    let is_endless = || {
+        let device = File::open(path).ok().filter(|device| !device.is_terminal());
+        device.is_some_and(|device| {
+            io::copy(&mut device.take(kind.limit() + 1), &mut io::sink()).is_ok_and(|size| size > kind.limit())
+        })
+    };
+    if file.len() > kind.limit() || (file.file_type().is_char_device() && is_endless()) {
+        return Err(format!("{}: {}", name_of(path), kind.too_large()));
+    }
+    Ok(())
 }
 
 impl StackInput {
