@@ -64,7 +64,7 @@ def services(kind: str, image: str) -> dict[str, Any]:
         name, sentinel = f"{kind}-{node}", f"sentinel-{node}"
         if kind == "etcd":
             made[name] = service(name, node, f"etcd --name {name} --data-dir /data/etcd --initial-cluster {peers} --heartbeat-interval 300 "
-                                 f"--election-timeout 3000 --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{name}:2380 "
+                                 f"--election-timeout 3000 --pre-vote --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{name}:2380 "
                                  f"--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{name}:2379")
         else:
             conf = REDIS.format(name=name) + ("replicaof redis-1 6379" if node > 1 else "")

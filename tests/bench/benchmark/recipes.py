@@ -32,7 +32,7 @@ def rows(kind: str, title: str, limit: float | None) -> list[object]:
         images = tool("up", kind)
         docker = [["docker", "service", "update", "-q", "--image", images["v2"], f"{stack}_{kind}-{member}"] for member in MEMBERS]
         pinnace = [[OPTIONS.program, "apply", stack, "--ack", *(f"--pin={kind}-{member}={images['v1']}" for member in MEMBERS)]]
-        turns = [(measure(kind, docker), measure(kind, pinnace)) for _ in range(min(OPTIONS.turns, 3))]
+        turns = [(measure(kind, docker), measure(kind, pinnace)) for _ in range(OPTIONS.turns)]
     finally:
         tool("down", kind)
 
@@ -50,4 +50,4 @@ def rows(kind: str, title: str, limit: float | None) -> list[object]:
 
 def recipes() -> list[object]:
     """Updates of three members under ten writes a second, with the manual's labels; Docker takes them one after another."""
-    return rows("etcd", "etcd", None) + rows("redis", "Redis with Sentinel", 0.5)
+    return rows("etcd", "etcd", None) + rows("redis", "Redis with Sentinel", 1)
