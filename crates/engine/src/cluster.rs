@@ -13,9 +13,8 @@ use pinnace_core::swarm::{ControlPlaneSettings, GroupKey};
 use tokio::sync::OnceCell;
 
 use crate::credentials::{CredentialStore, Redacted, RegistryCredential};
-use crate::docker::{Docker, Sampler};
+use crate::docker::{Docker, KeptLists, Sampler};
 use crate::journal::{Journal, LocalLog, LocalLogError};
-use crate::observe::KeptLists;
 use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
 use crate::version_manifest::VersionManifestLoader;

@@ -19,7 +19,7 @@ SIZES = (30, 300, 3000)
 TURNS = 3
 # Each command's arguments, and Docker's for the same job. Those that change the swarm are only planned, so that the turns are alike.
 COMMANDS = {
-    "status": ("status", "service ls"),
+    "status": ("status", ""),  # a diagnosis, which also reads logs
     "why": ("why s0", ""),
     "logs": ("logs s0_x1 --tail 10", "service logs --tail 10 s0_x1"),
     "show": ("show service s0_x1", "service inspect --pretty s0_x1"),

@@ -9,7 +9,7 @@
 //! active, and otherwise once a minute.
 //!
 //! - `session.rs` schedules the calls over one connection.
-//! - `snapshot.rs` reads the swarm once, and `kept_lists.rs` saves most of that work in a series of updates.
+//! - `snapshot.rs` reads the swarm once.
 //! - `task_poll_selector.rs` decides whose tasks to read.
 //! - `heartbeat_monitor.rs` notices when the owner of a change has stopped.
 //! - `manager_contact.rs` tracks whether the leader reaches the other managers.
@@ -17,6 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use pinnace_core::journal::{ChangeTicket, TicketContent, local_log};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
@@ -26,7 +27,6 @@ use pinnace_core::world::{ConnectionState, Observation};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::kept_lists::KeptLists;
 use self::manager_contact::ManagerContact;
 pub(crate) use self::manager_contact::confirmed_nodes;
 use self::session::ObserverSession;
@@ -34,9 +34,9 @@ pub(crate) use self::snapshot::snapshot;
 use crate::cluster::Cluster;
 use crate::docker::{Docker, DockerError, TaskFilter};
 use crate::journal::Journal;
+use crate::together;
 
 mod heartbeat_monitor;
-mod kept_lists;
 mod manager_contact;
 mod session;
 mod snapshot;
@@ -170,8 +170,9 @@ pub(crate) async fn histories_of(
     ids: &[ServiceId],
 ) -> Result<BTreeMap<ServiceId, Vec<Task>>, DockerError> {
     let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
-    for ids in ids.chunks(SLICE) {
-        match docker.tasks(TaskFilter::History(ids)).await {
+    let answers = together(ids.chunks(SLICE).map(|ids| docker.tasks(TaskFilter::History(ids)).boxed()).collect()).await;
+    for (ids, answer) in ids.chunks(SLICE).zip(answers) {
+        match answer {
             Ok(tasks) => {
                 by_service.extend(ids.iter().map(|id| (id.clone(), Vec::new())));
                 for task in tasks {

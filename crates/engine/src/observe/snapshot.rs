@@ -4,34 +4,16 @@ use std::collections::BTreeSet;
 
 use futures_util::FutureExt as _;
 use pinnace_core::journal::ChangeTicket;
+use pinnace_core::swarm::Node;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{Node, Service, Task};
 use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
 
 use super::task_poll_selector::TaskPollSelector;
 use super::{confirmed_nodes, histories_of, left_running, tickets, unreadable};
 use crate::cluster::Cluster;
-use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
+use crate::docker::{Docker, DockerError, LongLists, TaskFilter};
 use crate::journal::is_given_up;
 use crate::together;
-
-/// The lists whose length grows with the number of services.
-#[derive(Clone)]
-pub(super) struct LongLists {
-    pub services: ApiListing<Service>,
-    /// The tasks that should be running.
-    pub tasks: ApiListing<Task>,
-}
-
-impl LongLists {
-    /// Reads the lists while `nodes` runs. The tasks are decoded last, because their times depend on the nodes' clocks.
-    pub(super) async fn read<T>(docker: &Docker, nodes: impl Future<Output = T>) -> (Result<Self, DockerError>, T) {
-        let which = TaskFilter::Running;
-        let (nodes, services, tasks) = tokio::join!(nodes, docker.list_services(None), docker.get_tasks(which));
-        let lists = async { Ok(Self { services: services?, tasks: docker.decode_tasks(which, &tasks?).await? }) };
-        (lists.await, nodes)
-    }
-}
 
 /// Reads the nodes, the services, their running tasks, the journal's tickets, and the task histories of the services
 /// that look unhealthy.

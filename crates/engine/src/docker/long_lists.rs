@@ -1,25 +1,43 @@
-//! Saves a series of updates from reading the whole swarm again for each.
+//! Reads the lists of services and tasks, and saves a series of updates from reading them again for each.
 //!
-//! The long lists are kept between reads. A read then renews only the services that an update of its group depends on
-//! or may harm, and those that Docker's events name. As in an idle console, the tasks of all other services may be up
-//! to [`LONGEST_USE`] old. If the events are incomplete, or a node has changed, everything is read again.
+//! In such a series, the lists are kept between reads. A read then renews only the services that an update of its group
+//! depends on or may harm, and those that Docker's events name. As in an idle console, the tasks of all other services
+//! may be up to [`LONGEST_USE`] old. If the events are incomplete, or a node has changed, everything is read again.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::change_watch::surroundings;
-use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::time::ClockOffset;
 use pinnace_core::world::{Observation, World};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::SLICE;
-use super::snapshot::LongLists;
-use crate::docker::{Docker, DockerError, DockerEvent, TaskFilter};
+use super::{ApiListing, Docker, DockerError, DockerEvent, TaskFilter};
 
 const LONGEST_USE: Duration = Duration::from_secs(60);
+/// The maximum number of services to read by their ids, which all go into the URL.
+const MOST_RENEWED: usize = 400;
+
+/// The lists whose length grows with the number of services.
+#[derive(Clone)]
+pub(crate) struct LongLists {
+    pub services: ApiListing<Service>,
+    /// The tasks that should be running.
+    pub tasks: ApiListing<Task>,
+}
+
+impl LongLists {
+    /// Reads the lists while `nodes` runs. The tasks are decoded last, because their times depend on the nodes' clocks.
+    pub(crate) async fn read<T>(docker: &Docker, nodes: impl Future<Output = T>) -> (Result<Self, DockerError>, T) {
+        let which = TaskFilter::Running;
+        let (nodes, services, tasks) = tokio::join!(nodes, docker.list_services(None), docker.get_tasks(which));
+        let lists = async { Ok(Self { services: services?, tasks: docker.decode_tasks(which, &tasks?).await? }) };
+        (lists.await, nodes)
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct KeptLists(Mutex<Option<Kept>>);
@@ -35,7 +53,7 @@ struct Kept {
 
 impl KeptLists {
     /// Returns the lists, in which the surroundings of `group` are up to date. See [`LongLists::read`] for `nodes`.
-    pub(super) async fn renew<T>(
+    pub(crate) async fn renew<T>(
         &self,
         docker: &Docker,
         group: &GroupKey,
@@ -72,7 +90,7 @@ impl Kept {
         world.apply(Observation::Services(self.lists.services.items.clone()), docker.clock().now());
         let mut due: BTreeSet<ServiceId> = surroundings(&world, group);
         due.extend(fresh.iter().filter(|event| event.kind == "service").map(|event| event.id.as_str().into()));
-        if due.is_empty() || due.len() > SLICE {
+        if due.is_empty() || due.len() > MOST_RENEWED {
             return None;
         }
 
