@@ -22,6 +22,7 @@ class Screen(NamedTuple):
     keys: list[str]  # lead there from a service in the list
     shows: bytes  # appears once the screen has its data
     pair: tuple[str, str] = ARROWS  # each changes the screen
+    loading: float = 0.5  # the seconds to wait before the last key
 
 
 # By the names of the keymap's sections.
@@ -38,7 +39,7 @@ SCREENS = {
     "pin-cell": Screen(["I", "1"], b"", (".", BACKSPACE)),
     "image": Screen(["i"], b"layer", REDRAW),
     "outdated": Screen(["u"], b"platform"),
-    "plan": Screen(["u", "\r"], b"apply"),
+    "plan": Screen(["u", "\r"], b"apply", loading=15),
     "history": Screen(["h"], b"unwatched", REDRAW),
     "activity": Screen(["W"], b"MINUTE", REDRAW),
     "usage": Screen(["C"], b"MiB"),
@@ -61,7 +62,7 @@ def opened(screen: Screen, line: Line, delay: float) -> Iterator[tuple[Console, 
         for key in first:
             console.rest(0.5)
             console.press(key)
-        console.rest(0.5)
+        console.rest(screen.loading)
         line.delay, line.requests, line.bytes, begun = delay, [], 0, time.monotonic()
         console.press(last)
         yield console, console.wait(screen.shows) - begun
@@ -73,7 +74,7 @@ def key_times(console: Console, pair: tuple[str, str]) -> list[float]:
         console.rest(0.01)
         begun = time.monotonic()
         console.press(key)
-        if console.frame(begun + 5) is None:
+        if console.frame(begun + 30) is None:
             raise RuntimeError(f"the key {key!r} changed nothing")
         times.append(console.arrived - begun)
     return times

@@ -113,7 +113,8 @@ fn eligible_nodes(world: &World, service: &Service) -> String {
         Availability::Active => node.hostname.clone(),
         _ => format!("{} (takes no tasks)", node.hostname),
     };
-    let nodes: Vec<_> = world.candidates(service).iter().map(name).collect();
+    let mut nodes: Vec<_> = world.candidates(service).iter().map(name).collect();
+    nodes.sort();
     if nodes.is_empty() { "none".to_owned() } else { join_names(&nodes, 10) }
 }
 

@@ -82,7 +82,7 @@ impl<'a> PlanPane<'a> {
         // If the status line already explains the wait for another change, omit the finding about that change.
         let has_turn =
             screen.follows.is_some() || screen.waits_for_journal(model) || screen.watched_change(model).is_ok();
-        let mut infos = Vec::new();
+        let (mut infos, has_several_clusters) = (Vec::new(), screen.clusters().len() > 1);
         for (nth, state) in screen.each().enumerate() {
             let plan = &state.shown.plan;
             for (at, finding) in plan.decisive_findings().enumerate().filter(|(_, finding)| is_wanted(finding)) {
@@ -97,7 +97,7 @@ impl<'a> PlanPane<'a> {
                 let mut shown = finding.clone();
                 if !screen.has_others() && plan.implies_subject(finding) {
                     shown.subject.clear();
-                } else if screen.clusters().len() > 1 {
+                } else if has_several_clusters {
                     shown.subject = format!("{} in {}", finding.subject, model.clusters[state.cluster].title());
                 }
                 if finding.is(Code::NotVerified) && screen.unchecked == AcknowledgementState::Given {
@@ -149,13 +149,13 @@ fn decisions(screen: &PlanState) -> StyledText {
 
 /// Adds each distinct risk of the plans' steps. Downtime is omitted, because the step's row already shows it.
 fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
-    let mut risks = Vec::new();
+    let (mut risks, has_several_clusters) = (Vec::new(), screen.clusters().len() > 1);
     for state in screen.each() {
         let plan = state.as_if_unblocked();
         let steps: Vec<&Step> = plan.active().map(|(_, step)| step).collect();
         // In a plan with several steps, the notes already name their services.
         let subject = match steps[..] {
-            _ if screen.clusters().len() > 1 => model.name_of(state.cluster, &plan.group),
+            _ if has_several_clusters => model.name_of(state.cluster, &plan.group),
             [step] if screen.has_others() => clean(&step.name),
             _ => String::new(),
         };
@@ -174,6 +174,9 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
     }
 }
 
+/// The number of plans whose pin changes are listed. Describing them means parsing their pins, for every frame.
+const PLANS_WITH_PINS: usize = 20;
+
 /// Lists notes about the plans as a whole: the options, the pins, the reason, and the protection of the cluster.
 fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
     let mut notes = Vec::new();
@@ -181,7 +184,7 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
     if !chosen.is_empty() {
         notes.push(format!("Options: {}", chosen.join(", ")));
     }
-    let pins = screen.each().filter_map(|state| {
+    let pins = screen.each().take(PLANS_WITH_PINS).filter_map(|state| {
         let name = model.name_of(state.cluster, state.goal.group());
         Some((
             if screen.has_others() { format!(" in {name}") } else { String::new() },
@@ -191,6 +194,9 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
     notes.extend(
         grouped_as_met(pins).into_iter().map(|(of, changes)| format!("Pin changes{of}: {}", changes.join(", "))),
     );
+    if screen.each().nth(PLANS_WITH_PINS).is_some() {
+        notes.push(format!("Only the pin changes of the first {PLANS_WITH_PINS} plans are listed."));
+    }
     if !screen.why.is_empty() {
         notes.push(format!("Reason: {}", clean(&screen.why)));
     }
