@@ -160,6 +160,9 @@ fn verdicts(stack: &Stack, file: &Value) -> [bool; 2] {
     // too.
     let asked_engine = String::from_utf8_lossy(&docker.stderr).contains("Error response from daemon");
     let is_refused = dry_run.code != Some(0) && (!asked_engine || dry_run.has("error engine-refuses"));
+    if is_refused && docker.status.success() {
+        println!("{dry_run:#?}");
+    }
     [is_refused, !docker.status.success()]
 }
 
