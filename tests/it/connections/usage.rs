@@ -65,7 +65,9 @@ fn each_way_to_measure_agrees_with_docker_stats() {
     let (group, sampling) = steady(lab);
     let service = &group.services[0];
     wait_for("its memory", 30, || (docker_stats(lab, service)[1] > 2e7).then_some(()));
-    let expected = mean(|| docker_stats(lab, service));
+    // On a busy machine, `docker stats` can report more than the limit of a quarter of a core lets the task use.
+    let [cpu, memory] = mean(|| docker_stats(lab, service));
+    let expected = [cpu.min(0.25), memory];
     let remote = lab.program(1);
     remote.configure("config.toml", &lab.node_host());
 

@@ -17,6 +17,7 @@ use crate::support::proxy::{Act, Proxy, When};
 /// A test's stack. In its stack files, `$IMAGE` stands for the image repository.
 struct Stack {
     name: String,
+    repository: String,
     lab: Lab,
     path: String,
     program: Program,
@@ -44,11 +45,11 @@ impl Stack {
         for file in ["one", "two"] {
             std::fs::write(program.home().join(file), format!("{file}=hunter2\n")).unwrap();
         }
-        Self { name, lab: lab.clone(), path, program }
+        Self { repository: format!("{}/{name}/app", lab.registry), name, lab: lab.clone(), path, program }
     }
 
     fn write(&self, file: &Value) -> String {
-        self.program.file(&file.to_string().replace("$IMAGE", &format!("{}/{}/app", self.lab.registry, self.name)))
+        self.program.file(&file.to_string().replace("$IMAGE", &self.repository))
     }
 
     fn start(&self, program: &Program, file: &Value, options: &[&str]) -> Running {
