@@ -1053,7 +1053,7 @@ pub enum CompletionShell {
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum NodeVerb {
-    /// List the nodes; the exit code and the JSON are those of `status`
+    /// List the nodes; the JSON is that of `status`
     #[command(alias = "list")]
     Ls,
     /// Move all tasks off nodes, for maintenance
