@@ -48,8 +48,7 @@ def push(kind: str, build: str) -> str:
 
 
 def recipe(kind: str) -> str:
-    blocks = (HERE.parents[1] / "docs/concepts/databases.md").read_text().split("```yaml\n")
-    return next(block for block in blocks if block.startswith(f"x-{kind}: &{kind}\n")).split("```")[0]
+    return (HERE.parents[1] / f"docs/examples/{kind}.yml").read_text()
 
 
 def services(kind: str, image: str) -> dict[str, Any]:

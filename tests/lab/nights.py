@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Three nightly refreshes of real databases under moving tags, an undo and a prune. It stops the registry, so give it a lab of its own.
 
-The nightly script and the backup commands are read from the guide. Nodes 1 and 2 have the classic image store, and node 3 containerd's.
+The nightly script and the backup commands are the files that users copy. Nodes 1 and 2 have the classic image store, and node 3 containerd's.
 """
 import json
 import os
@@ -21,7 +21,8 @@ from patroni import docker, wait_for
 from registry import registry
 
 HERE = pathlib.Path(__file__).resolve().parent
-GUIDE = (HERE / "../../docs/guides/refresh.md").read_text()
+SCRIPT = HERE.parents[1] / "dist/systemd/pinnace-refresh"
+BACKUPS = HERE.parents[1] / "docs/examples/backups.yml"
 LAB = pathlib.Path(os.environ["PINNACE_LAB"])
 HOST = os.environ["PINNACE_LAB_REGISTRY"]
 PINNACE = pathlib.Path(os.environ["PINNACE"]).resolve()
@@ -69,8 +70,8 @@ def publish(product: str, version: str, moving: str | None, start: str | None = 
 
 
 def backup_label(product: str) -> str:
-    found = re.search(rf"\n  {product}:\n.*?pinnace.backup: >-\n(.*?)\n(?:  \S|```)", GUIDE, re.DOTALL)
-    assert found, f"the guide has no backup command for {product}"
+    found = re.search(rf"\n  {product}:\n.*?pinnace.backup: >-\n(.*?)\n(?:  \S|\n)", BACKUPS.read_text(), re.DOTALL)
+    assert found, f"{BACKUPS} has no backup command for {product}"
     return " ".join(found[1].split())
 
 
@@ -118,10 +119,7 @@ def run(home: pathlib.Path, *command: str, code: int = 0) -> str:
 
 
 def night(home: pathlib.Path, *expected: str, code: int = 0) -> None:
-    script = re.search(r"```sh\n(#!/bin/sh\n.*?)```", GUIDE, re.DOTALL)
-    assert script, "the guide has no nightly script"
-    (home / "nightly").write_text(script[1])
-    report = run(home, "sh", str(home / "nightly"), code=code)
+    report = run(home, str(SCRIPT), code=code)
     assert all(words in report for words in expected) and bool(report) == bool(expected), f"expected {expected}"
 
 
