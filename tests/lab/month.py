@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plays a month of releases of the stack in docs/concepts/deploys.md on the lab, under requests, with that page's command. PINNACE is the program."""
+"""Plays a month of releases of docs/examples/shop.yml on the lab, under requests, with the command in docs/deploy.md. PINNACE is the program."""
 import collections
 import json
 import os
@@ -15,7 +15,9 @@ from customer import Customer
 from patroni import docker, wait_for
 from shop import builds
 
-MANUAL = (pathlib.Path(__file__).resolve().parents[2] / "docs/concepts/deploys.md").read_text()
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+MANUAL = (DOCS / "deploy.md").read_text()
+STACK_FILE = (DOCS / "examples/shop.yml").read_text()
 STACK = f"month{os.getpid()}"
 COMMAND = next(shlex.split(line) for line in MANUAL.splitlines() if line.startswith("pinnace deploy -c stack.yml shop") and "--timeout" in line)
 PROGRAM = os.path.abspath(os.environ["PINNACE"])
@@ -31,7 +33,7 @@ class Month:
         self.releases += 1
         home = self.folder / str(self.releases)
         home.mkdir()
-        stack = MANUAL.split("```yaml\n")[1].split("```")[0].replace("postgres:17.5", self.database)
+        stack = STACK_FILE.replace("postgres:17.5", self.database)
         stack = stack.replace("ghcr.io/acme/proxy:1.0", self.proxy).replace("ghcr.io/acme", self.proxy.rpartition("/")[0])
         # The lab has no virtual addresses, and the name of a stopped task would go to the machine's resolver.
         (home / "stack.yml").write_text(stack.replace("    deploy:\n", "    dns: [127.0.0.1]\n    deploy:\n      endpoint_mode: dnsrr\n"))
