@@ -1,6 +1,8 @@
 //! The table of steps, shared by a plan and its change. Only the symbol and the last column differ between them, so no
 //! row moves when the plan is applied.
 
+use std::ops::Range;
+
 use pinnace_core::finding::Severity;
 use pinnace_core::history::describe;
 use pinnace_core::plan::{Impact, Plan, PlannedPart, Rank, SpecEdit, Step, StepAction, Values, other_changes};
@@ -27,6 +29,8 @@ use crate::widgets::table::{Row, Table};
 const LAST_COLUMN: usize = 24;
 /// The index of the `FROM` column.
 const FROM: usize = 3;
+/// The least number of plans on each side of the cursor whose rows get their text.
+const NEAR_PLANS: usize = 50;
 
 /// The symbol and the last column of a step's row.
 pub(crate) struct StepStatus {
@@ -86,23 +90,40 @@ pub(crate) struct StepPlace {
 }
 
 /// The rows of one or more plans, each with its cursor position. Group headings have no position.
-#[derive(Default)]
 pub(crate) struct StepTable {
     rows: Vec<(Option<StepPlace>, Row)>,
+    /// The plans that are close enough to the cursor to be seen. The rows of all other plans stay blank.
+    near: Range<usize>,
     plans: usize,
     is_of_nodes: bool,
     last_group: Option<(ClusterId, GroupKey)>,
 }
 
 impl StepTable {
+    /// Creates an empty table for a cursor at this position. The plans that count as near change in whole blocks, so
+    /// that the columns keep their widths while the cursor moves.
+    pub(crate) fn around(model: &Model, cursor: StepPlace) -> Self {
+        let block = NEAR_PLANS.max(model.body().height.into());
+        let start = cursor.plan / block * block;
+        let near = start.saturating_sub(block)..start + 2 * block;
+        Self { rows: Vec::new(), near, plans: 0, is_of_nodes: false, last_group: None }
+    }
+
+    /// Adds a row of the current plan.
+    fn push(&mut self, place: Option<StepPlace>, row: impl FnOnce() -> Row) {
+        self.rows.push((place, if self.near.contains(&self.plans) { row() } else { Row::default() }));
+    }
+
     /// Adds a group's heading, in a table with several groups. Consecutive plans for the same group, as in a refresh,
     /// share one heading.
     pub(crate) fn add_group(&mut self, model: &Model, cluster: ClusterId, group: &GroupKey, note: StyledText) {
         if self.last_group.replace((cluster, group.clone())) == self.last_group {
             return;
         }
-        let name = styled(StyleRole::Title, model.name_of(cluster, group) + "  ");
-        self.rows.push((None, Row::new([Vec::new(), [name, note].concat()])));
+        self.push(None, || {
+            let name = styled(StyleRole::Title, model.name_of(cluster, group) + "  ");
+            Row::new([Vec::new(), [name, note].concat()])
+        });
     }
 
     pub(crate) fn add_plan(&mut self, model: &Model, plan: &Plan, mut status: impl FnMut(usize, &Step) -> StepStatus) {
@@ -110,9 +131,9 @@ impl StepTable {
         let room = Panes::without_pane(model.body()).room().saturating_sub(LABEL_WIDTH);
         for (at, step) in plan.steps.iter().enumerate() {
             let place = StepPlace { plan: self.plans, step: at, part: None };
-            self.rows.push((Some(place), step_row(step, status(at, step), room)));
+            self.push(Some(place), || step_row(step, status(at, step), room));
             for (at, part) in step.parts().iter().enumerate() {
-                self.rows.push((Some(StepPlace { part: Some(at), ..place }), part_row(part, step.parts(), room)));
+                self.push(Some(StepPlace { part: Some(at), ..place }), || part_row(part, step.parts(), room));
             }
         }
         self.plans += 1;

@@ -106,6 +106,13 @@ async fn a_long_list_of_updates_is_not_planned_again_for_each_event_but_is_right
     desk.idle(2).await;
     desk.press("enter");
     desk.wait("the plans", 30, |text| text.contains("199") && text.contains("apply")).await;
+    // Only the rows near the cursor are built, so no page of the series may have a blank row.
+    let mut seen = std::collections::BTreeSet::new();
+    for _ in 0..199 {
+        seen.extend(desk.text().split_whitespace().filter(|word| word.starts_with('t')).map(str::to_owned));
+        desk.press("down");
+    }
+    assert_eq!((0..200).filter(|nth| !seen.contains(&format!("t{nth}"))).collect::<Vec<_>>(), [7]);
 }
 
 #[tokio::test(start_paused = true)]

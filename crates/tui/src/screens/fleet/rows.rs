@@ -1,7 +1,8 @@
 //! Builds the fleet screen's rows for one cluster, as a pure function of the observed state and the operator's folds.
 //!
 //! Rows that need attention come first, so that the first page shows them and their errors without a key press. Healthy
-//! groups and services are hidden if that makes room.
+//! groups and services are hidden if that makes room. Rows move only when a problem begins or ends. A successful update
+//! moves no row, and neither do logged errors that fail no service.
 //!
 //! Start reading at [`build`]. `group.rs` builds and caches the rows of a group, `service.rs` builds the row of a
 //! service, and `list_rows.rs` indexes the finished list.

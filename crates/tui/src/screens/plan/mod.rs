@@ -482,7 +482,8 @@ impl Screen for PlanState {
         }
         check_action(model, self, action)?;
         match action {
-            Action::Options if options::offered(model, self).is_empty() => {
+            // The first options take the longest to rule out, and the footer asks for each frame.
+            Action::Options if options::offered(model, self).next_back().is_none() => {
                 Err(Unavailable::Obstacle("this plan has no options".to_owned()))
             }
             Action::Variables if self.edits_of(selection.service_id()?).is_empty() => {
@@ -499,7 +500,7 @@ impl Screen for PlanState {
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         if let Some(at) = self.chosen_option {
-            let offered = options::offered(model, self);
+            let offered: Vec<Action> = options::offered(model, self).collect();
             if let Some(to) = motion::moved(action, at, offered.len(), offered.len()) {
                 self.chosen_option = Some(to);
                 return ActionOutcome::Handled;

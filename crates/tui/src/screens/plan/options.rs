@@ -55,16 +55,16 @@ pub(super) fn chosen(screen: &PlanState) -> impl Iterator<Item = Action> {
 }
 
 /// Lists the options for the checklist: those that are turned on, and those that would change the plan.
-pub(super) fn offered(model: &Model, screen: &PlanState) -> Vec<Action> {
+pub(super) fn offered(model: &Model, screen: &PlanState) -> impl DoubleEndedIterator<Item = Action> {
     // An option that is only waiting for a lookup stays in the list.
     let is_possible = |action| matches!(check_action(model, screen, action), Ok(()) | Err(Unavailable::Stale));
-    OPTIONS.iter().copied().filter(|action| is_on(screen, *action) || is_possible(*action)).collect()
+    OPTIONS.iter().copied().filter(move |action| is_on(screen, *action) || is_possible(*action))
 }
 
 /// Builds the pane with the checklist, one line per option.
 pub(super) fn pane<'a>(model: &'a Model, screen: &PlanState) -> Pane<'a> {
     let mut pane = Pane::new(model, Title::new("Options"));
-    let offered = offered(model, screen);
+    let offered: Vec<Action> = offered(model, screen).collect();
     let names = offered.iter().map(|action| width(action.label())).max().unwrap_or(0);
     for action in offered {
         let key = model.config.keymap.keys_for(KeyContext::Plan, action).map(ToString::to_string);

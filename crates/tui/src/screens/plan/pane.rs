@@ -1,6 +1,7 @@
 //! The pane of the plan screen, which lists the plan's obstacles, then its risks, then what the selected step does.
 //! While the options are open, the pane shows their checklist instead.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use pinnace_core::finding::{Code, Finding, Severity};
@@ -82,18 +83,19 @@ impl<'a> PlanPane<'a> {
         // If the status line already explains the wait for another change, omit the finding about that change.
         let has_turn =
             screen.follows.is_some() || screen.waits_for_journal(model) || screen.watched_change(model).is_ok();
-        let (mut infos, has_several_clusters) = (Vec::new(), screen.clusters().len() > 1);
+        let (mut infos, has_several_clusters) = (BTreeSet::new(), screen.clusters().len() > 1);
         for (nth, state) in screen.each().enumerate() {
             let plan = &state.shown.plan;
             for (at, finding) in plan.decisive_findings().enumerate().filter(|(_, finding)| is_wanted(finding)) {
-                let is_repeated = infos.contains(&(state.cluster, finding));
+                let text = (state.cluster, &finding.subject, &finding.message);
+                let is_repeated = finding.severity == Severity::Info && infos.contains(&text);
                 let is_for_others =
                     screen.has_work() && finding.severity == Severity::Info && finding.is(Code::NothingToDo);
                 let is_for_later = is_reminder(plan, finding);
                 if is_repeated || is_for_others || is_for_later || (has_turn && finding.is(Code::ChangeUnfinished)) {
                     continue;
                 }
-                infos.extend((finding.severity == Severity::Info).then_some((state.cluster, finding)));
+                infos.insert(text);
                 let mut shown = finding.clone();
                 if !screen.has_others() && plan.implies_subject(finding) {
                     shown.subject.clear();

@@ -25,7 +25,7 @@ struct PlanPage<'a> {
 
 impl<'a> PlanPage<'a> {
     fn new(model: &'a Model, screen: &PlanState) -> Self {
-        let mut steps = StepTable::default();
+        let mut steps = StepTable::around(model, screen.cursor());
         for plan in screen.each() {
             if screen.has_others() {
                 steps.add_group(model, plan.cluster, &plan.shown.plan.group, title::of_group(model, plan));
@@ -96,6 +96,9 @@ pub(super) fn finding_places(model: &Model, screen: &PlanState) -> Vec<StepPlace
 /// Returns how many of the plan's warnings the operator has seen, and the position of the first unseen warning.
 /// Warnings count as seen only in order, so the count stops at the first one that has never been on screen.
 pub(super) fn read_warnings(model: &Model, screen: &PlanState) -> (usize, Option<StepPlace>) {
+    if screen.each().all(|plan| plan.shown.plan.warnings() == 0) {
+        return (0, None);
+    }
     let PlanPage { pane, page: ChangePage { panes, .. }, .. } = PlanPage::new(model, screen);
     let in_view = pane.top(&panes)..pane.top(&panes) + panes.pane_lines();
     let known = screen.read_warnings.min(pane.warnings.len());

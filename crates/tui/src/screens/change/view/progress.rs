@@ -27,7 +27,7 @@ const MOST_DOTS: usize = 6;
 impl ChangeView<'_> {
     /// Builds the table of steps. For a batch, the table has the steps of all plans under group headings.
     pub(super) fn steps(&self) -> StepTable {
-        let mut table = StepTable::default();
+        let mut table = StepTable::around(self.model, self.screen.cursor(self.seen));
         let is_going_on = self.seen.progress.ended.is_none() && !self.seen.is_left_open();
         let own_status = |at: usize, step: &Step| status(self.seen, at, step, is_going_on);
         if let Some(plan) = self.seen.plan.filter(|_| self.screen.batch.is_empty()) {
