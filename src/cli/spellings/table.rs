@@ -73,10 +73,8 @@ pub(super) const OF_KUBECTL: Spellings = &[
     (&["describe", "get node"], Meaning::Shows("why")),
     (&["get events"], Meaning::Runs("events")),
     (&["get releases"], Meaning::Runs("releases")),
-    (
-        &["get secrets", "get configs", "get configmaps"],
-        Meaning::Advice("run `docker secret ls` or `docker config ls`"),
-    ),
+    (&["get secrets"], Meaning::Runs("show secret")),
+    (&["get configs", "get configmaps"], Meaning::Runs("show config")),
     (
         &["get deployments", "get deployment", "get deploy", "get statefulsets", "get daemonsets"],
         Meaning::Runs("status"),
@@ -140,10 +138,10 @@ pub(super) const OF_DOCKER: Spellings = &[
     (&["service create", "create", "run", "up", "compose"], Meaning::Advice(BY_FILE)),
     (&["service rm", "service remove", "rm"], Meaning::Writes("remove service @")),
     (&["stack rm", "stack remove", "stack down", "down"], Meaning::Writes("remove stack @")),
-    (&["secret ls", "secret inspect"], Meaning::Runs("show secret @")),
-    (&["config ls", "config inspect"], Meaning::Runs("show config @")),
-    (&["network ls", "network inspect"], Meaning::Runs("show network @")),
-    (&["volume ls", "volume inspect"], Meaning::Runs("show volume @")),
+    (&["secret ls", "secret inspect"], Meaning::Runs("show secret")),
+    (&["config ls", "config inspect"], Meaning::Runs("show config")),
+    (&["network ls", "network inspect"], Meaning::Runs("show network")),
+    (&["volume ls", "volume inspect"], Meaning::Runs("show volume")),
     (&["secret rm"], Meaning::Writes("remove secret @")),
     (&["config rm"], Meaning::Writes("remove config @")),
     (
@@ -156,7 +154,7 @@ pub(super) const OF_DOCKER: Spellings = &[
             "`docker secret create` and `docker config create` make a new one; `pinnace rotate` replaces the content of one",
         ),
     ),
-    (&["service inspect"], Meaning::Runs("show service @")),
+    (&["service inspect"], Meaning::Runs("show service")),
     (
         &["upgrade", "install"],
         Meaning::Advice(

@@ -38,6 +38,25 @@ async fn a_rollback_after_a_scaling_names_what_undoes_that() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_lists_of_other_tools_are_shown_and_no_predefined_network_is_unused() {
+    let swarm = stack();
+    let operator = swarm.at("node-1");
+    let run = async |line: &str| operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(0).out;
+    for (habit, command) in [
+        ("secret ls", "show secret"),
+        ("get secrets", "show secret"),
+        ("config ls", "show config"),
+        ("get configmaps", "show config"),
+        ("volume ls", "show volume"),
+        ("network inspect ingress", "show network ingress"),
+        ("service inspect s_api", "show service s_api"),
+    ] {
+        assert_eq!(run(habit).await, run(command).await, "{habit}");
+    }
+    assert!(run("remove network --unused --dry-run").await.contains("No network is unused"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_habit_from_kubectl_gets_no_false_answer() {
     let swarm = stack();
     let operator = swarm.at("node-1");
