@@ -74,7 +74,7 @@ impl Badge {
             Self::Paused => Some("update paused"),
             Self::Returned => Some("a rolled-back version was deployed again"),
             Self::Drifted => Some("drift: differs from its pinned image"),
-            Self::Gone => Some("image not found"),
+            Self::Gone => Some("the image is not in the registry"),
             Self::RolledBack => Some("update rolled back"),
             Self::Restarted => Some("a task restarted"),
             Self::Recovered => Some("recovered from failures"),

@@ -55,10 +55,13 @@ pub(crate) fn only_match<'a>(typed: &str, found: &BTreeSet<&'a str>) -> Option<&
 }
 
 /// Returns the tag that a mistyped tag probably stands for. A different commit, date or build number does not count as
-/// a typo.
+/// a typo. Among equally similar tags, the one that starts most like the typed tag wins, and then the highest.
 pub fn similar_tag<'a>(typed: &str, tags: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let has_same_ids = |tag: &&str| ids_in(tag).all(|id| ids_in(typed).any(|own| agree(own, id)));
-    nearest(typed, tags.into_iter().filter(has_same_ids)).filter(|meant| *meant != typed)
+    let mut tags: Vec<&str> = tags.into_iter().filter(has_same_ids).collect();
+    let shared_start = |tag: &str| tag.bytes().zip(typed.bytes()).take_while(|(own, other)| own == other).count();
+    tags.sort_by_cached_key(|tag| std::cmp::Reverse((shared_start(tag), *tag)));
+    nearest(typed, tags).filter(|meant| *meant != typed)
 }
 
 #[cfg(test)]
@@ -126,5 +129,6 @@ mod tests {
         ] {
             assert_eq!(similar_tag(typed, [listed]).is_some(), meant, "{typed}");
         }
+        assert_eq!(similar_tag("2.8.2", ["2.8.0", "2.8.1", "2.9.2"]), Some("2.8.1"));
     }
 }
