@@ -75,7 +75,7 @@ mod tests {
             .map(|service| service.spec.name.as_str())
             .collect();
         short.sort_unstable();
-        assert_eq!(short, ["shop_api", "shop_migrate", "support_api", "support_worker"]);
+        assert_eq!(short, ["shop_api", "shop_migrate", "support_api", "support_redis", "support_worker"]);
         let bad = data.find_service("postgres-storefront-n2-9ptayhma").unwrap();
         assert!(data.tasks_of(&bad.id).any(|task| task.err == "task: non-zero exit (1)"));
         let board = edge.find_service("metrics_board").unwrap();

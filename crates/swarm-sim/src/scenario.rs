@@ -1,6 +1,6 @@
 //! Builds a world from a scenario: a TOML file that describes a swarm's objects, history and faults.
 //!
-//! `docs/reference/scenarios.md` describes the format. Start at [`Scenario::read`] and [`Scenario::world`].
+//! `docs/development/scenarios.md` describes the format. Start at [`Scenario::read`] and [`Scenario::world`].
 //!
 //! `expand` resolves includes, templates and placeholders, and `tables` deserializes the result. `images` and
 //! `services` define the entries, and `step_times` parses their times.

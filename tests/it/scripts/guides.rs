@@ -86,10 +86,8 @@ async fn check_pages(with_deploys: bool) {
         }
         checked += 1;
         let (made, codes) = with_output(&text, 20).await;
-        if page.starts_with("docs/guides/") {
-            let (later, later_codes) = with_output(&text, 3600).await;
-            assert_eq!(later_codes, codes, "{page}, after an hour:\n{later}");
-        }
+        let (later, later_codes) = with_output(&text, 3600).await;
+        assert_eq!(later_codes, codes, "{page}, after an hour:\n{later}");
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(root().join(page), made).unwrap();
         } else {

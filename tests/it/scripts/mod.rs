@@ -17,6 +17,7 @@ mod history;
 mod output;
 mod plans;
 mod safety;
+mod screenshots;
 mod timeline;
 
 mod effects;

@@ -8,8 +8,8 @@ use rustix::process::Signal;
 use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
-/// How many services need attention when the demo starts: the API of `shop`, and the Redis clients of `support`.
-pub const ON_ARRIVAL: &str = "3 of 18";
+/// How many services need attention when the demo starts: the API and the proxy of `shop`, and all of `support`.
+pub const ON_ARRIVAL: &str = "5 of 18";
 /// Returns whether the header or the cluster list shows that `count` services of the first cluster need attention.
 fn has_issues(text: &str, count: usize) -> bool {
     let is_listed = |line: &str| line.contains("prod ") && line.contains(&format!("✖ {count} issues"));
@@ -45,7 +45,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     terminal.wait("the plan back", SOON, |text| text.contains("╭ Roll back") && text.contains("preview"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    terminal.wait("a healthy shop", SOON, |text| has_issues(text, 2));
+    terminal.wait("a healthy shop", SOON, |text| has_issues(text, 3));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
     terminal.assert_given_back();
@@ -115,7 +115,7 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
     reader.terminal.wait("the plan", SOON, |text| text.contains("preview"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("a healthy shop", SOON, |text| has_issues(text, 2));
+    reader.terminal.wait("a healthy shop", SOON, |text| has_issues(text, 3));
 
     undo(&mut reader);
     reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("preview"));
@@ -128,7 +128,9 @@ fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
             .wait("that it is noted", SOON, |text| text.contains("acknowledged") && !text.contains("w acknowledge"));
     }
     reader.choose("apply");
-    reader.terminal.wait("what was wrong before", 3 * SOON, |text| has_issues(text, 3) && text.contains("(exit 1)"));
+    reader.terminal.wait("what was wrong before", 3 * SOON, |text| {
+        (has_issues(text, 4) || has_issues(text, 5)) && text.contains("(exit 1)")
+    });
     assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
 }
 

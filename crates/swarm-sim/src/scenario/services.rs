@@ -11,7 +11,7 @@ use super::step_times::MomentText;
 use super::wrong;
 use crate::faults::set_node;
 use crate::world::images::reference;
-use crate::world::{ApiError, Dependency, ServiceUpdate, World, edit_service};
+use crate::world::{ApiError, Dependency, ServiceUpdate, Traffic, World, edit_service};
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -38,6 +38,7 @@ pub(super) struct ServiceText {
     networks: Vec<String>,
     env: Vec<String>,
     uses: Option<Dependency>,
+    traffic: Option<Traffic>,
     /// Additional fields to merge into the generated service spec.
     spec: Option<Value>,
 }
@@ -52,6 +53,7 @@ impl ServiceText {
         if let Some(dependency) = &self.uses {
             world.dependencies.insert(self.name.clone(), dependency.clone());
         }
+        world.traffic.extend(self.traffic.clone().map(|traffic| (self.name.clone(), traffic)));
         let (spec, auth) = self.spec(world).map_err(|why| wrong(format!("service {}: {why}", self.name)))?;
         let made = world.create_service(&spec, auth);
         made.map(drop).map_err(|refusal| wrong(format!("service {}: {}", self.name, refusal.message)))

@@ -115,6 +115,8 @@ impl World {
             let times = (1..=ended.saturating_sub(began) / every).rev().map(|nth| began + nth * every);
             lines.extend(times.take_while(|at| *at >= from).take(most).map(|at| line(at, 1, text.to_owned())));
         }
+        let traffic = self.traffic_lines(task, began.max(from)..ended, most);
+        lines.extend(traffic.into_iter().map(|(at, text)| line(at, 1, text)));
         lines.extend(self.samples(task, ended).into_iter().map(|(at, text)| line(at, 1, text)));
         lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));
         lines.extend(self.patroni_line(task, ended).map(|(at, text)| line(at, 2, text)));

@@ -19,7 +19,7 @@
 //! simulates another operator's edits and writes that are applied after an error.
 //!
 //! `images` holds the registries, `events` keeps the latest events, and `node_clocks` simulates clock skew. What
-//! happens inside containers is simulated by `logs`, `crashes`, `dependencies`, `commands`, `probes`, `usage`,
+//! happens inside containers is simulated by `logs`, `traffic`, `crashes`, `dependencies`, `commands`, `probes`, `usage`,
 //! `patroni` and `control_plane`.
 
 mod agent;
@@ -54,6 +54,7 @@ mod services_change;
 mod spec;
 mod tasks;
 pub mod time;
+mod traffic;
 mod usage;
 mod validate;
 
@@ -75,6 +76,7 @@ pub use services::{RegistryAuthFrom, ServiceUpdate};
 pub use services_change::{DelayedWrite, edit_service};
 pub use spec::{ServiceMode, Spec, list};
 use time::{MILLI, Nanos};
+pub use traffic::Traffic;
 
 /// The HTTP status and message with which the engine refuses a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -173,6 +175,10 @@ pub struct World {
     pub addresses: BTreeMap<String, usize>,
     /// The dependency that each client service needs in order to run, keyed by the client's name.
     pub dependencies: BTreeMap<String, Dependency>,
+    /// What the tasks of each service with visitors log, keyed by service name.
+    pub traffic: BTreeMap<String, Traffic>,
+    /// When the deleted tasks of a service were working, for the services that others pass requests on to.
+    worked: BTreeMap<String, Vec<std::ops::Range<Nanos>>>,
     /// The services whose tasks are forced to crash, keyed by name, with the message that the tasks log.
     spoiled: BTreeMap<String, String>,
     /// The format version of each service's data, keyed by service name. A task raises the version to the value of its

@@ -89,6 +89,7 @@ impl World {
     /// Deletes a task completely, so that the API no longer lists the task.
     pub(super) fn forget_task(&mut self, id: &Id) {
         let Some(task) = self.tasks.remove(id) else { return };
+        self.remember_work(&task);
         self.bump();
         self.waiting.remove(id);
         self.delays.remove(id);

@@ -26,10 +26,23 @@ async fn isolated_worker() -> Incident {
 async fn without_a_link_there_are_facts_and_no_rollback() {
     let incident = isolated_worker().await;
     let said = why(&incident, WORKER).await;
-    assert!(
-        crate::sources::read("docs/concepts/causes.md").unwrap().contains(&said),
-        "the manual's example is now:\n{said}"
-    );
+    let expected = r#"
+shop_worker: crash-loop, 0/2 tasks running
+  problem      6 crashes in 15 s, about every 7 s per task, exit 1
+  last output  ready to serve
+               FATAL connection to server at "redis", port 6379 failed: timeout expired
+  cause        unknown. shop_redis changed, but works for other services. The first known failure came 2 h after the last deploy, so the two may be unrelated.
+  facts        the failing calls go from node-3 to shop_redis on node-1; shop_api also uses shop_redis, and runs on node-2
+               the tasks failed on node-3
+  recently     1m ago: shop_redis changed from 1.0.0 to 1.0.1
+               2h ago: shop_worker changed its placement constraints (node.hostname!=node-3 → node.hostname==node-3)
+  image        r.example:5000/worker:1.0.0 · @e24d3af0
+  needs        ? calls: test the connections: `pinnace connections shop_worker`
+               ? file: compare with the stack file: `pinnace deploy -c FILE shop --dry-run`
+               ✓ image, room, ports, mounts, callers, start/stop
+  hint: test the connections: `pinnace connections shop_worker`
+"#;
+    assert_eq!(said.trim(), expected.trim());
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the facts below the list", 10, |text| {
         text.contains("shop_redis, and runs") && text.contains("shop_redis changed")

@@ -1,5 +1,5 @@
-//! Tests both sides of each threshold in `docs/concepts/usage.md`, from the tasks' log lines to the output of `status`,
-//! `why` and a fix.
+//! Tests both sides of each threshold for logged errors (see `crates/core/src/timeline/limits.rs`), from the tasks' log
+//! lines to the output of `status`, `why` and a fix.
 
 use super::*;
 

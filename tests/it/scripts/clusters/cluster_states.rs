@@ -1,14 +1,10 @@
 //! Tests of every state in which a swarm is unreachable or only partly working. The commands and the console must
-//! distinguish the states, and say what to do. Also checks that the tables in `docs/reference/connections.md` match the
-//! real messages.
-
-use std::fmt::Write as _;
+//! distinguish the states, and say what to do.
 
 use pinnace_core::world::Degradation;
 use pinnace_tui::model::clusters::ClusterId;
 use swarm_sim::Engine;
 
-use crate::formats::docs::block;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
@@ -138,13 +134,13 @@ fn flat(text: &str) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn each_state_is_told_apart_with_what_to_do() {
-    let mut table = "| state | what pinnace says | what to do |\n|---|---|---|\n".to_owned();
     for (name, trouble, statement, advice) in states() {
         // If the trouble is there from the start, nothing is known about the swarm.
         let case = Case::new(trouble);
         case.begin();
         let said = case.operator.run(&["status"]).await.exit(4);
         assert!(said.err.contains(statement) && said.err.contains(advice), "{name}: {said:?}");
+        assert_eq!(said.err.trim().lines().count(), 2, "{name}: one error and one hint: {said:?}");
         let mut desk = Desk::open(&case.operator, (120, 40));
         desk.wait(name, 60, |text| flat(text).contains(statement) && flat(text).contains(advice)).await;
 
@@ -159,19 +155,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
             text.contains("data is") && text.contains("storefront") && text.contains(statement)
         })
         .await;
-
-        let lines: Vec<&str> = said.err.trim().lines().collect();
-        let [error, hint] = lines[..] else { panic!("{name}: {said:?}") };
-        let cell = |text: &str, label: &str| {
-            text.trim()
-                .trim_start_matches(label)
-                .trim()
-                .replace("demo", "unix:///var/run/docker.sock")
-                .replace('|', "\\|")
-        };
-        let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "error:"), cell(hint, "hint:"));
     }
-    block("docs/reference/connections.md", "states", &table);
 }
 
 /// Returns the degradation that the console has detected in a responsive cluster, if any.
@@ -288,20 +272,13 @@ async fn answers_take_long() -> Degradation {
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_that_answers_says_what_it_cannot_do() {
-    let mut table = "| state | what pinnace says | what to do |\n|---|---|---|\n".to_owned();
-    for (name, limit) in [
-        ("the leader lost the other managers", a_leader_is_cut_off().await),
-        ("lists are answered, and changes fail", writes_hang().await),
-        ("answers take long", answers_take_long().await),
+    for (limit, statement, advice) in [
+        (a_leader_is_cut_off().await, "accepts no changes", "connect to another manager"),
+        (writes_hang().await, "did not confirm the change", "may still take effect"),
+        (answers_take_long().await, "responses have taken up to", "check the load"),
     ] {
-        let text = limit.describe(0);
-        let text = ["since ", "sent at "].iter().fold(text, |text, word| match text.split_once(word) {
-            Some((before, _)) => format!("{before}{word}10:42"),
-            None => text,
-        });
-        let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
+        assert!(limit.describe(0).contains(statement) && limit.hint().contains(advice), "{limit:?}");
     }
-    block("docs/reference/connections.md", "limits", &table);
 }
 
 #[tokio::test(start_paused = true)]

@@ -66,14 +66,23 @@ async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_screen_names_the_service_that_breaks_two_others_and_its_rollback_mends_them() {
-    let (swarm, operator) = demo();
-    let clients = swarm.specs(&["support_api", "support_worker"]).await;
+async fn no_rollback_fixes_the_second_incident_but_the_remedy_for_its_unmet_need_does() {
+    let (_swarm, operator) = demo();
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the root", 10, |text| text.contains("likely breaks api, worker")).await;
-    operator.run(&["rollback", "support", "--ack"]).await.exit(0);
-    desk.wait("only the shop in trouble", 300, |text| text.contains("1 of 18 needs attention")).await;
-    assert_eq!(swarm.specs(&["support_api", "support_worker"]).await, clients);
+    let why = operator.run(&["why", "support_redis", "--json"]).await.json();
+    let needs = why["services"][0]["needs"].as_array().unwrap();
+    let unmet: Vec<_> = needs.iter().filter(|need| need["state"] == "unmet").map(|need| &need["need"]).collect();
+    assert_eq!(unmet, ["room"], "{why:#}");
+
+    let (_other_swarm, other_operator) = demo();
+    other_operator.run(&["rollback", "support_api", "--ack"]).await;
+    assert!(other_operator.run(&["status", "support"]).await.exit(1).has("3 of 3 services need attention"));
+
+    let remedy = why["services"][0]["diagnosis"]["next"]["command"].as_str().unwrap();
+    operator.run(&remedy.split(' ').skip(1).collect::<Vec<_>>()).await.exit(0);
+    crate::scripts::databases::pass(600).await;
+    operator.run(&["status", "support"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,109 +1,24 @@
 //! Tests of the demo's incident, from the first screen to the report.
 
-#[path = "../../../../crates/tui/tests/it/pictures/svg.rs"]
-mod svg;
-
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::style::{Color, Modifier};
 
 use super::demo_world::demo;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
+pub(crate) async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
     let mut desk = Desk::over(&[("prod", &operator.given)], size, "");
     desk.wait("both incidents", 10, |text| text.contains("likely breaks") && text.contains("redsi")).await;
     desk.idle(6).await;
     desk
 }
 
-fn place(desk: &Desk, text: &str) -> (u16, u16) {
+pub(crate) fn place(desk: &Desk, text: &str) -> (u16, u16) {
     let found = desk.lines().iter().zip(0..).find_map(|(line, y)| Some((line[..line.find(text)?].chars().count(), y)));
     let (x, y) = found.unwrap_or_else(|| panic!("no {text}:\n{}", desk.text()));
     (x.try_into().unwrap(), y)
-}
-
-#[tokio::test(start_paused = true)]
-async fn the_screenshots_of_the_readme_show_an_incident() {
-    const SIZE: (u16, u16) = (100, 26);
-    let (_swarm, operator) = demo();
-    let mut desk = arrive(&operator, SIZE).await;
-    assert!(place(&desk, "likely: the last deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
-    compare_picture("demo", &desk);
-
-    // The animation shows only one incident, so first resolve the demo's other incident.
-    operator.run(&["rollback", "support", "--ack"]).await.exit(0);
-    desk.wait("one incident", 600, |text| text.contains("1 of 18 needs attention") && !text.contains("up-again")).await;
-    let mut frames = vec![(captioned(&desk, "", "A service crashes, and the pane says why."), 4)];
-    desk.press("R");
-    desk.wait("the plan and its chart", 10, |text| text.contains("preview") && text.contains('▅')).await;
-    assert!(desk.text().contains("been failing since"), "{}", desk.text());
-    frames.push((captioned(&desk, "R", "plans the rollback. Nothing has changed yet."), 4));
-    desk.press("a");
-    for (stage, seconds) in [("restarting on", 1), ("watching", 2), ("Done.", 2)] {
-        desk.wait(stage, 60, |text| text.contains(stage)).await;
-        frames.push((captioned(&desk, "a", "applies it, and watches the new task."), seconds));
-    }
-    desk.idle(90).await;
-    assert!(desk.text().contains("no service needs attention") && desk.text().contains(" requests"), "{}", desk.text());
-    frames.push((captioned(&desk, "", "The chart shows that requests are served again."), 4));
-    desk.press("esc");
-    let is_green = |text: &str| text.contains("18 services healthy") && text.contains("GET /api/cart");
-    desk.wait("the healthy swarm", 120, is_green).await;
-    assert!(!desk.text().contains('✖'), "{}", desk.text());
-    frames.push((captioned(&desk, "esc", "returns to the list."), 3));
-    compare_file("demo-incident", &svg::animation(&frames, &svg::TERMINALS[0]));
-}
-
-/// Returns the screen with a caption below, which shows the last key pressed and `text`.
-fn captioned(desk: &Desk, key: &str, text: &str) -> Buffer {
-    let mut buffer = desk.buffer();
-    buffer.resize(Rect { height: buffer.area.height + 2, ..buffer.area });
-    let key = if key.is_empty() { String::new() } else { format!("  {key}  ") };
-    let (y, bold) = (buffer.area.height - 1, Style::new().add_modifier(Modifier::BOLD));
-    let pressed = bold.fg(Color::Rgb(0x16, 0x18, 0x1d)).bg(Color::Rgb(0xff, 0xd7, 0x5f));
-    let (x, _) = buffer.set_stringn(24, y, key, usize::MAX, pressed);
-    buffer.set_string(x + 1, y, text, bold);
-    buffer
-}
-
-#[tokio::test(start_paused = true)]
-async fn the_screenshots_of_the_readme_show_the_pins_of_a_stack() {
-    let (_swarm, operator) = demo();
-    let mut desk = arrive(&operator, (100, 24)).await;
-    desk.press("p");
-    desk.wait("the table", 10, |text| text.contains("enter edit")).await;
-    for (service, tag) in [("proxy", "1.27.1"), ("web", "1.32.0"), ("worker", "2.8.2")] {
-        while !desk.lines().iter().any(|line| line.contains('▌') && line.contains(&format!(" {service} "))) {
-            let before = desk.text();
-            desk.press("down");
-            assert_ne!(desk.text(), before, "no row of {service}");
-        }
-        desk.press("enter");
-        desk.key_in(tag);
-        desk.idle(3).await;
-        desk.press("enter");
-        desk.idle(3).await;
-    }
-    place(&desk, "platform matches");
-    compare_picture("demo-pins", &desk);
-}
-
-fn compare_picture(name: &str, desk: &Desk) {
-    for terminal in &svg::TERMINALS {
-        compare_file(&format!("{name}-{}", terminal.name), &svg::svg(&desk.buffer(), terminal));
-    }
-}
-
-fn compare_file(name: &str, picture: &str) {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("screenshots/{name}.svg"));
-    if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(&file, picture).unwrap();
-    }
-    assert!(std::fs::read_to_string(&file).unwrap() == picture, "{} is old; UPDATE=1 writes it", file.display());
 }
 
 #[tokio::test(start_paused = true)]
@@ -131,7 +46,7 @@ async fn a_held_cursor_key_reads_no_log_of_the_rows_that_it_passes() {
     let mut desk = arrive(&operator, (120, 50)).await;
     let logs = || opened.load(Ordering::SeqCst);
     let before = logs();
-    for key in ["j"; 9].into_iter().chain(["k"; 8]) {
+    for key in ["j"; 9].into_iter().chain(["k"; 7]) {
         desk.press(key);
         desk.pass(50, |_| ()).await;
     }
@@ -166,7 +81,7 @@ async fn the_pane_has_the_last_output_or_the_live_log_and_errors_are_red() {
     desk.wait("the log", 10, |text| text.contains("Error: getaddrinfo")).await;
     let colours = ["Error: getaddrinfo", "starting registry"].map(|text| desk.buffer()[place(&desk, text)].fg);
     assert_eq!(colours, [Color::Red, Color::Reset]);
-    desk.press("esc j");
+    desk.press("esc j j");
     desk.wait("the log of the next service", 10, |text| {
         text.contains("├ shop_agent") && text.contains("ready to serve")
     })

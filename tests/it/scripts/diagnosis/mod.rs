@@ -3,7 +3,7 @@
 mod crashes;
 mod cut_output;
 pub(crate) mod demo_world;
-mod first_screen;
+pub(crate) mod first_screen;
 mod handover;
 pub(crate) mod logs;
 mod placement;

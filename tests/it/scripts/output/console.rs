@@ -14,7 +14,7 @@ use crate::scripts::{Operator, Swarm};
 
 const WIDTHS: [u16; 6] = [80, 99, 100, 120, 160, 200];
 const HEIGHTS: [u16; 3] = [24, 40, 50];
-const STATES: [&str; 6] = ["ok", "crash-loop", "failing", "paused", "finished", "updating"];
+const STATES: [&str; 7] = ["ok", "crash-loop", "failing", "pending", "paused", "finished", "updating"];
 
 /// The keys that open each screen, starting from the service list with a crashing service selected.
 pub(super) const SCREENS: [&str; 19] = [
@@ -64,6 +64,10 @@ pub(super) async fn open(desk: &mut Desk, keys: &str) {
     for key in keys.split(' ') {
         desk.press(key);
         desk.idle(3).await;
+        // The list of updates takes several rounds of lookups.
+        if key == "u" {
+            desk.idle(2).await;
+        }
     }
 }
 
@@ -258,7 +262,12 @@ async fn a_window_dims_the_screen_behind_it() {
 #[tokio::test(start_paused = true)]
 async fn nothing_moves_without_a_key_during_a_refresh() {
     for (size, keys) in [((80, 24), "a"), ((80, 24), "a esc"), ((120, 40), "a esc"), ((160, 40), "a esc")] {
-        for (_swarm, operator) in swarms() {
+        for (swarm, operator) in swarms() {
+            // A failing service loses its note when it is updated, so the demo's proxy has to work.
+            if swarm.sim.with(|world| world.traffic.contains_key("shop_proxy")) {
+                operator.run(&["rollback", "shop_api"]).await.exit(0);
+                crate::scripts::databases::pass(600).await;
+            }
             let mut desk = arrive(&operator, size).await;
             open(&mut desk, "u enter").await;
             while desk.text().contains("to acknowledge") {
@@ -435,10 +444,7 @@ async fn no_row_moves_when_a_plan_is_applied() {
     for (size, keys) in [((80, 24), "R"), ((200, 50), "R"), ((80, 24), "u enter"), ((120, 40), "u enter")] {
         for (_swarm, operator) in swarms() {
             let mut desk = arrive(&operator, size).await;
-            for key in keys.split(' ') {
-                desk.press(key);
-                desk.idle(3).await;
-            }
+            open(&mut desk, keys).await;
             desk.wait("the plan", 10, |text| text.contains("preview")).await;
             let before = ShownTable::of(&desk);
             let last_column = before.headings.find("IMPACT").unwrap();

@@ -20,7 +20,7 @@ async fn apply(desk: &mut Desk, end: &str) -> Vec<String> {
     let mut frames = vec![desk.text()];
     while !frames.last().unwrap().contains(end) {
         desk.pass(200, |desk| frames.push(desk.text())).await;
-        assert!(frames.len() < 20_000, "{}", desk.text());
+        assert!(frames.len() < 5000, "{}", desk.text());
     }
     frames.dedup();
     frames
@@ -86,12 +86,18 @@ async fn the_summary_the_chart_and_the_footer_agree() {
     open(&mut desk, "R").await;
     let frames = apply(&mut desk, " done ╮").await;
     let restarting = frames.iter().rfind(|frame| frame.contains("restarting on")).unwrap();
-    assert!(restarting.contains("1 service is being updated"), "{restarting}");
+    // The proxy is still failing, but the service that is being rolled back no longer counts.
+    assert!(restarting.contains("1 service has been failing") && restarting.contains("▲  updating"), "{restarting}");
 
     desk.press("esc");
-    desk.idle(3).await;
+    desk.wait("the proxy's recovery", 300, |text| {
+        text.contains("3 of 18 need attention") && !text.contains(" errors ")
+    })
+    .await;
     open(&mut desk, "d").await;
-    apply(&mut desk, " done ╮").await;
+    let frames = apply(&mut desk, " done ╮").await;
+    let restarting = frames.iter().rfind(|frame| frame.contains("restarting on")).unwrap();
+    assert!(restarting.contains("1 service is being updated"), "{restarting}");
     desk.idle(3).await;
     assert!(desk.text().contains("nothing to undo") && !desk.text().contains("R roll back"), "{}", desk.text());
 }

@@ -1,6 +1,3 @@
-//! Snapshots of every screen, and the screenshots for the documentation.
+//! Snapshots of every screen.
 
-mod contrast;
 pub(crate) mod screens;
-pub(crate) mod screenshots;
-pub(crate) mod svg;

@@ -131,8 +131,8 @@ fn cause(truth: &Truth, service: &str, since: u64, line: &str) -> Option<String>
 
 /// Checks that the footer's rollback target has run in the service.
 ///
-/// `docs/concepts/rollbacks.md` allows two exceptions: an image that likely ran, and the previous spec of a failing
-/// service. In both cases, the plan must say that the target is unproven.
+/// There are two exceptions: an image that likely ran, and the previous spec of a failing service. In both cases, the
+/// plan must say that the target is unproven.
 async fn footer(stage: &mut Stage<'_>, desk: &mut Desk, service: &str) {
     let text = desk.text();
     let foot = text.lines().last().unwrap_or_default();

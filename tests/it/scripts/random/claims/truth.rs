@@ -173,7 +173,7 @@ impl Standing {
     }
 
     /// Returns true if a long-running service's current template has crashed, and none of its tasks has stayed up yet.
-    /// See `docs/concepts/states.md`.
+    /// See `crates/core/src/timeline/mod.rs`.
     fn has_only_crashed(&self, now: Nanos, crash_time: impl Fn(&Life) -> Nanos) -> bool {
         let mut current = self.tasks.iter().filter(|task| task.current);
         let crashes = current.clone().filter(|task| task.state == "failed");
@@ -421,8 +421,7 @@ impl Truth {
 
     /// Returns true if Docker's history has a failure that counts against `image`.
     ///
-    /// A rejected task did not crash, so the rejection stops counting once another task has run past it. See
-    /// `docs/concepts/states.md`.
+    /// A rejected task did not crash, so the rejection stops counting once another task has run past it.
     pub(super) fn is_known_to_fail(&self, service: &str, image: &str) -> bool {
         let Some(standing) = self.newest(service) else { return false };
         let runs = self.lives(service, image).filter_map(|life| life.ran);

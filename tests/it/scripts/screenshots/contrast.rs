@@ -1,7 +1,7 @@
 //! Tests that all text in the documentation's screenshots has enough contrast. The test reads the SVG files, as a
 //! browser would.
 
-use super::screenshots::folder;
+use super::folder;
 
 /// WCAG asks for a contrast ratio of 4.5, but no fixed colour reaches that on both black and white. The default theme
 /// has two fixed colours.
