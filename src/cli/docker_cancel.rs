@@ -1,5 +1,7 @@
 //! Detects that the user has cancelled `docker pinnace`. The Docker CLI does not forward signals to a plugin; it closes
 //! a socket instead.
+//!
+//! Only the first signal reaches pinnace in this way. The second signal has no effect, and the third kills pinnace.
 
 use std::io;
 use std::os::unix::net::UnixStream;

@@ -10,7 +10,6 @@ use clap::Parser;
 
 use super::args::NAMED_CLUSTER;
 use super::{Exit, Failure, Out, usage};
-use crate::out::Printer;
 
 /// The flags of `docker` itself.
 #[derive(Parser)]
@@ -46,10 +45,11 @@ pub(super) fn answer() -> Option<Exit> {
     let args: Vec<OsString> = std::env::args_os().collect();
     Path::new(args.first()?).file_name().filter(|name| *name == "docker-pinnace")?;
     if args.get(1).is_some_and(|first| first == "docker-cli-plugin-metadata") {
-        Printer::default().json(&serde_json::json!({
+        let metadata = serde_json::json!({
             "SchemaVersion": "0.1.0", "Vendor": "pinnace", "Version": env!("PINNACE_VERSION"),
             "ShortDescription": "Pin, plan, apply and roll back images in a swarm",
-        }));
+        });
+        Out::Standard.line(&format!("{metadata:#}"));
         return Some(Exit::Done);
     }
     if args.get(1).is_some_and(|first| first == "__complete") {

@@ -187,7 +187,8 @@ Examples:
   pinnace refresh --undo               roll back the last refresh
 
 To limit a service's updates, label it pinnace.update=hold|digest|patch|minor
-or pinnace.min-age=3d.";
+or pinnace.min-age=3d. To back up a service before its image changes, put a
+backup command in the label pinnace.backup.";
 
 pub(super) const PRUNE: &str = "\
 Examples:

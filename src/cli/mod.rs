@@ -35,6 +35,7 @@ mod docker_cancel;
 mod docker_plugin;
 mod failure;
 mod help;
+mod json_schema;
 mod merged_lines;
 mod several_clusters;
 mod spellings;
@@ -68,6 +69,7 @@ use crate::program_log::ProgramLog;
 
 pub use connect::clusters::TestContext;
 pub use failure::{Exit, Failure};
+pub use json_schema::json_schema;
 
 pub use crate::out::{Out, Transcript};
 

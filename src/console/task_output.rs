@@ -9,6 +9,7 @@ use super::messages::MsgSender;
 
 /// How long the cursor must rest on a row before that row's log is read.
 const CURSOR_RESTS: Duration = Duration::from_millis(400);
+/// How often the log is read again while the cursor stays on a row.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Polls the last log lines of each task, and sends a message whenever the lines have changed.

@@ -5,6 +5,9 @@ use pinnace_core::text::json_object::ObjectMembers;
 use serde::{Serialize, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 
+/// A whole document of `--json` output. Only `cli/json_schema.rs` implements this, so that the schema lacks no document.
+pub trait JsonDocument: Serialize {}
+
 /// Formats `value` as indented JSON. Suggested commands in fields named `hint` or `command` get the options of
 /// `invocation`, such as `--context prod`.
 pub(super) fn format(value: &impl Serialize, invocation: &Invocation) -> serde_json::Result<String> {

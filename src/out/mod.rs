@@ -20,6 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pinnace_pages::{Text, cut};
 
+pub use json::JsonDocument;
 pub use medium::Transcript;
 pub(crate) use medium::{Medium, Stream};
 pub(crate) use merge_buffer::MergeBuffer;
@@ -28,7 +29,6 @@ use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 pub(crate) use printer::Printer;
-use serde::Serialize;
 
 /// The escape sequence that clears from the cursor to the end of the line.
 const CLEAR: &str = "\x1b[K";
@@ -110,7 +110,7 @@ impl Out {
     }
 
     /// Prints a value as one line of JSON in a stream. Returns false once stdout is closed. See [`Out::stream_line`].
-    pub fn json_line(&self, at: Option<Time>, value: &impl Serialize) -> bool {
+    pub fn json_line(&self, at: Option<Time>, value: &impl JsonDocument) -> bool {
         self.write_line(at, &self.json_text(value))
     }
 
@@ -123,7 +123,7 @@ impl Out {
     }
 
     /// Formats a value as one line of JSON, with the cluster's name if the line will be merged.
-    pub(crate) fn json_text(&self, value: &impl Serialize) -> String {
+    pub(crate) fn json_text(&self, value: &impl JsonDocument) -> String {
         let text = match self {
             Self::Merged(to) => serde_json::to_string(&ClusterLine { cluster: &to.cluster, line: value }),
             _ => serde_json::to_string(value),

@@ -10,9 +10,8 @@ use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize;
 use pinnace_core::time::Time;
 use pinnace_pages::{Doc, Fit, Table, Text, Tone};
-use serde::Serialize;
 
-use super::{Out, Stream, standard_output};
+use super::{JsonDocument, Out, Stream, standard_output};
 
 #[derive(Clone, Debug, Default)]
 pub struct Printer {
@@ -114,7 +113,7 @@ impl Printer {
     }
 
     /// Prints a value as JSON, with all control and format characters escaped.
-    pub fn json(&self, value: &impl Serialize) {
+    pub fn json(&self, value: &impl JsonDocument) {
         match super::json::format(value, &self.invocation) {
             Ok(text) => self.line(&sanitize::json(&text)),
             Err(error) => self.failure(&format!("cannot write JSON: {error}"), ""),

@@ -100,6 +100,7 @@ pub struct VerifyArgs {
 }
 
 impl VerifyArgs {
+    /// The maximum number of `--verify` URLs.
     const MOST: usize = 20;
 
     /// Parses the `--verify` URLs. This is not left to clap, whose error would quote an invalid URL along with any

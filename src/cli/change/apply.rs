@@ -14,8 +14,8 @@ use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::wire::PrintedPlan;
 use pinnace_core::wire::v1::UnstartedOutput;
-use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{
@@ -160,7 +160,7 @@ pub async fn show_or_apply(
     match admitted.await {
         Ok(None) => {
             if session.out.is_json {
-                session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "nothing-to-do" });
+                session.out.json(&UnstartedOutput { plan: PrintedPlan::of(plan), outcome: "nothing-to-do" });
             }
             Ok(done)
         }
@@ -173,7 +173,7 @@ pub async fn show_or_apply(
             }
             let exit = refusal.report(&session.out);
             if session.out.is_json {
-                session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "not-started" });
+                session.out.json(&UnstartedOutput { plan: PrintedPlan::of(plan), outcome: "not-started" });
             }
             Ok(if exit == Exit::Choice && plan.has_dead_end() { Exit::Trouble } else { exit })
         }

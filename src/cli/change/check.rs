@@ -64,8 +64,11 @@ pub async fn run_on_swarm(cli: &CliContext, allow: &[Code]) -> Result<Exit, Fail
 
     let out = &session.out;
     if out.is_json {
-        let groups =
-            checked.iter().map(|(group, findings)| CheckOutput { group, findings, trust: &[] as &[TrustCoverage] });
+        let groups = checked.iter().map(|(group, findings)| CheckOutput {
+            group: group.to_string(),
+            findings,
+            trust: &[] as &[TrustCoverage],
+        });
         out.json(&SwarmCheckOutput { groups: groups.collect() });
         return Ok(exit);
     }
@@ -140,7 +143,7 @@ pub(super) fn report(
     let exit = apply_allowances(&mut findings, allow);
     let findings = gathered(findings);
     if out.is_json {
-        out.json(&CheckOutput { group, findings: &findings, trust: &checked.trust });
+        out.json(&CheckOutput { group: group.to_string(), findings: &findings, trust: &checked.trust });
         return exit;
     }
     if findings.is_empty() {

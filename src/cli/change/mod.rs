@@ -27,6 +27,6 @@ pub(super) mod rotate;
 pub(super) mod scale;
 pub(super) mod service;
 pub(super) mod stack_file;
-mod trust_coverage;
+pub(super) mod trust_coverage;
 mod update;
 pub(super) mod wait;

@@ -12,7 +12,7 @@ use pinnace_core::planner::{PlanDraft, moved};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::command::Command;
-use pinnace_core::wire::without_spec_hashes;
+use pinnace_core::wire::PrintedPlan;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::private_files::replace;
 use pinnace_engine::text_files::{InputFileKind, is_standard_stream, name_of, read_text};
@@ -112,7 +112,7 @@ impl PlanWithInput {
             // With `--out -`, stdout must contain nothing but the saved plan.
             print(Stream::Error);
         } else if session.out.is_json {
-            session.out.json(&without_spec_hashes(&self.draft.plan));
+            session.out.json(&PrintedPlan::of(&self.draft.plan));
         } else {
             print(Stream::Output);
         }

@@ -5,9 +5,9 @@ use pinnace_core::plan::Scope;
 use pinnace_core::swarm::browse::ObjectKind;
 use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::text::name_list::counted;
+use pinnace_core::wire::v1::RemovedObjectsOutput;
 use pinnace_core::world::selector;
 use pinnace_pages::browse::{self, Page, removal};
-use serde_json::json;
 
 use super::deploy::{ProposalOptions, carry_out};
 use super::scale;
@@ -77,7 +77,7 @@ async fn objects(session: &Session, kind: ObjectKind, args: &ObjectArgs) -> Resu
         }
     }
     if session.out.is_json {
-        session.out.json(&json!({ "objects": plan.objects, "is_removed": removes }));
+        session.out.json(&RemovedObjectsOutput { objects: &plan.objects, is_removed: removes });
     } else if removes {
         session.out.success(&format!("{} removed", counted(plan.objects.len(), kind.word())));
     }

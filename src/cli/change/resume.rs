@@ -10,8 +10,8 @@ use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, ed
 use pinnace_core::swarm::Service;
 use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::hint::Hint;
+use pinnace_core::wire::PrintedPlan;
 use pinnace_core::wire::v1::{EndedChangeOutput, ResumeChoiceEntry, ResumeOffer};
-use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
@@ -187,7 +187,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if session.out.is_json {
         let choices = choices.map(|(option, effect)| ResumeChoiceEntry { option: option.to_string(), effect }).into();
-        let plan = without_spec_hashes(plan);
+        let plan = PrintedPlan::of(plan);
         return out.json(&ResumeOffer { change: &ticket.change, outcome: "not-started", plan, choices });
     }
     let mut document = steps(session, entry, record);

@@ -7,8 +7,8 @@ use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
 
-#[derive(serde::Serialize)]
-pub(super) struct TrustCoverage {
+#[derive(serde::Serialize, schemars::JsonSchema)]
+pub(in crate::cli) struct TrustCoverage {
     pub repositories: Vec<String>,
     pub images: usize,
 }

@@ -2,9 +2,9 @@
 
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::browse::ObjectKind;
+use pinnace_core::wire::v1::{NamedObjectOutput, ObjectEntry, ObjectsOutput, SettingsOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_pages::browse::{self, Page, UsedObject};
-use serde_json::{Value, json};
 
 use crate::cli::args::Shown;
 use crate::cli::connect::session::{CliContext, Session};
@@ -34,7 +34,7 @@ pub async fn run(cli: &CliContext, shown: Shown, name: Option<&str>) -> Result<E
         return Err(Failure::new(Exit::Usage, format!("no {} named `{name}` was found", kind.word()), hint));
     }
     if session.out.is_json {
-        session.out.json(&as_json(&world, &facts, &page, &listing.notes));
+        print_json(&session, &world, &facts, &page, &listing.notes);
     } else {
         session.out.print(&listing.doc());
     }
@@ -60,22 +60,27 @@ fn choose(world: &World, shown: Shown, name: Option<&str>) -> Result<Page, Failu
     Ok(name.map_or(Page::List(kind), |name| Page::Object(kind, name.to_owned())))
 }
 
-fn as_json(world: &World, facts: &Facts, page: &Page, notes: &[String]) -> Value {
-    let object = |used: UsedObject<'_>| {
-        let services: Vec<_> = used.services.iter().map(|service| &service.name).collect();
-        json!({
-            "id": used.object.id, "name": used.object.name, "created": used.object.created, "node": used.node,
-            "used_by": services, "needed_by_rollback_of": used.rollbacks,
-        })
-    };
-    let objects = |all: Vec<UsedObject<'_>>| all.into_iter().map(object).collect::<Vec<_>>();
+fn print_json(session: &Session, world: &World, facts: &Facts, page: &Page, notes: &[String]) {
     match page {
-        Page::Service(id) => json!({ "settings": browse::settings(facts, &world.services[id]) }),
-        Page::List(kind) => json!({ "objects": objects(browse::used_objects(world, facts, *kind)), "notes": notes }),
-        Page::Object(kind, name) => json!({
-            "objects": objects(browse::found(world, facts, *kind, name)),
-            "content": browse::config_text(facts, *kind, name),
-            "notes": notes,
+        Page::Service(id) => {
+            session.out.json(&SettingsOutput { settings: browse::settings(facts, &world.services[id]) });
+        }
+        Page::List(kind) => session.out.json(&to_output(browse::used_objects(world, facts, *kind), notes)),
+        Page::Object(kind, name) => session.out.json(&NamedObjectOutput {
+            found: to_output(browse::found(world, facts, *kind, name), notes),
+            content: browse::config_text(facts, *kind, name),
         }),
     }
+}
+
+fn to_output<'a>(objects: Vec<UsedObject<'a>>, notes: &'a [String]) -> ObjectsOutput<'a> {
+    let entry = |used: UsedObject<'a>| ObjectEntry {
+        id: used.object.id.clone(),
+        name: used.object.name.clone(),
+        created: used.object.created,
+        node: used.node,
+        used_by: used.services.iter().map(|service| service.name.as_str()).collect(),
+        needed_by_rollback_of: used.rollbacks,
+    };
+    ObjectsOutput { objects: objects.into_iter().map(entry).collect(), notes }
 }

@@ -12,6 +12,7 @@ use pinnace_core::swarm::databases::{DatabaseQuery, Effort, Respondent};
 use pinnace_core::swarm::{GroupKey, Naming, Service, member_of};
 use pinnace_core::world::selector;
 use pinnace_pages::{Doc, Fit, Table, Tone};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
@@ -21,15 +22,15 @@ use crate::cli::{Exit, Failure};
 const UNPINNED: &str = "runs, no pin";
 const IN_SPEC: &str = "the control plane's spec";
 
-#[derive(Serialize)]
-struct PinsReport {
+#[derive(Serialize, JsonSchema)]
+pub(in crate::cli) struct PinsReport {
     group: GroupKey,
     document: String,
     pins: Vec<ShownPin>,
     services: Vec<ShownService>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct ShownPin {
     key: String,
     image: String,
@@ -37,7 +38,7 @@ struct ShownPin {
     is_in_spec: bool,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct ShownService {
     name: String,
     member: String,
@@ -116,8 +117,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>) -> Result<Exit, Failure>
     Ok(Exit::Done)
 }
 
-#[derive(Serialize)]
-struct PermanentFixReport {
+#[derive(Serialize, JsonSchema)]
+pub(in crate::cli) struct PermanentFixReport {
     group: GroupKey,
     #[serde(flatten)]
     fix: PermanentFix,

@@ -9,6 +9,7 @@ use pinnace_core::wire::v1::{ConfigCheckOutput, ConfigInitOutput, ConfigMistake,
 use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::cli::connect::clusters::ClusterEndpoint;
@@ -130,8 +131,8 @@ pub fn path(cli: &CliContext) -> Result<Exit, Failure> {
 }
 
 /// One entry in the output of `pinnace keys --json`.
-#[derive(Serialize)]
-struct KeyOutput {
+#[derive(Serialize, JsonSchema)]
+pub(in crate::cli) struct KeyOutput {
     action: &'static str,
     keys: Vec<String>,
     contexts: Vec<&'static str>,

@@ -2,43 +2,41 @@
 
 use std::fmt::Write as _;
 
-use pinnace_core::finding::{Code, Finding};
-use pinnace_core::pinning::export::{FixFormat, PermanentFix};
-use pinnace_core::wire::v1;
+use pinnace_core::finding::Code;
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::config::Keymap;
 
 use crate::sources::{project_files, read, root};
 
+fn first_sentence(text: &str) -> String {
+    text.split_inclusive(". ").next().unwrap().trim_end().replace('|', "\\|")
+}
+
 /// Returns a Markdown table of keys for each keymap section, and another table for the keys that several sections
 /// share.
 fn keys() -> String {
-    const HEAD: &str = "| keys | action | what it does |\n|---|---|---|\n";
     let (keymap, warnings) = Keymap::load("default", &[]);
     assert_eq!(warnings, []);
     let rows = keymap.table();
     let (shared, own): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.contexts.len() > 1);
     let line = |keys: &[String], action: Action| {
-        format!("| `{}` | {} | {} |\n", keys.join("` `"), action.name(), action.help())
+        format!("| `{}` | {} | {} |", keys.join("` `"), action.name(), first_sentence(action.help()))
     };
     let mut text = String::new();
     for context in KeyContext::ALL {
         let _ = writeln!(text, "## `{}`\n\n{}\n", context.name(), context.help());
-        let table: String =
+        let table: Vec<String> =
             own.iter().filter(|row| row.contexts.contains(context)).map(|row| line(&row.keys, row.action)).collect();
         if !table.is_empty() {
-            let _ = writeln!(text, "{HEAD}{table}");
-        }
-        let mut others = Vec::new();
-        for row in shared.iter().filter(|row| row.contexts.contains(context)) {
-            others.push(format!("`{}` {}", row.keys[0], row.action.name()));
-        }
-        if !others.is_empty() {
-            let _ = writeln!(text, "[Shared keys](#shared-keys): {}.\n", others.join(", "));
+            let _ = writeln!(text, "| keys | action | what it does |\n|---|---|---|\n{}\n", table.join("\n"));
         }
     }
-    let table: String = shared.iter().map(|row| line(&row.keys, row.action)).collect();
-    format!("{text}## Shared keys\n\n{HEAD}{table}\n")
+    text += "## Shared keys\n\n| keys | action | what it does | screens |\n|---|---|---|---|\n";
+    for row in shared {
+        let screens: Vec<_> = row.contexts.iter().map(|context| context.name()).collect();
+        let _ = writeln!(text, "{} {} |", line(&row.keys, row.action), screens.join(", "));
+    }
+    text
 }
 
 /// Checks that the block between a document's `name` markers equals `made`. With `UPDATE=1`, rewrites the block
@@ -63,15 +61,18 @@ fn the_key_reference_lists_every_key() {
     block("docs/reference/keys.md", "keys", &keys());
 }
 
-/// Generates the reference page for findings.
+/// Generates the table of findings, with the usual severity and the first sentence of each meaning.
 fn findings() -> String {
-    let mut text = String::new();
-    for code in Code::ALL {
-        let _ = writeln!(text, "## `{}`\n\n{}\n", code.name(), code.meaning());
-        let _ = writeln!(text, "- severity: {}\n- remedy: {}\n", code.weight(), code.remedy());
+    let mut text = "| code | usual severity | meaning |\n|---|---|---|\n".to_owned();
+    let mut codes = Code::ALL.to_vec();
+    codes.sort_by_key(|code| code.name());
+    for code in codes {
+        let severity = code.weight().split([' ', ';', ',']).next().unwrap();
+        assert!(["error", "warning", "info"].contains(&severity), "{code}: {}", code.weight());
+        let meaning = first_sentence(code.meaning());
+        let _ = writeln!(text, "| `{code}` | {severity} | {meaning} |");
     }
-    text.truncate(text.trim_end().len());
-    text + "\n"
+    text
 }
 
 #[test]
@@ -79,65 +80,18 @@ fn the_reference_tells_every_finding() {
     block("docs/reference/findings.md", "findings", &findings());
 }
 
-/// Returns the JSON block after an example's marker.
-fn example<'t>(text: &'t str, name: &str) -> &'t str {
-    let marker = format!("<!-- example: {name} -->\n```json\n");
-    let start =
-        text.find(&marker).unwrap_or_else(|| panic!("docs/reference/json.md has no example `{name}`")) + marker.len();
-    text[start..].split_once("```").unwrap().0
-}
-
-/// Checks that an example survives deserializing and serializing with no field lost, added or renamed.
-fn holds<T: serde::Serialize + serde::de::DeserializeOwned>(text: &str, name: &str) {
-    let shown: serde_json::Value = serde_json::from_str(example(text, name)).unwrap();
-    let read: T = serde_json::from_value(shown.clone()).unwrap_or_else(|error| panic!("{name}: {error}"));
-    assert_eq!(serde_json::to_value(read).unwrap(), shown, "{name}");
-}
-
-#[test]
-fn the_json_shown_is_the_json_printed() {
-    let text = read("docs/reference/json.md").unwrap();
-    holds::<v1::StatusOutput>(&text, "status");
-    holds::<v1::WhyOutput>(&text, "why");
-    holds::<v1::WhyOutput>(&text, "why-node");
-    holds::<v1::WhereOutput>(&text, "where");
-    holds::<v1::SeveralClustersOutput>(&text, "clusters");
-    holds::<v1::LogLineOutput>(&text, "logs");
-    holds::<v1::Plan>(&text, "plan");
-    holds::<v1::HistoryOutput>(&text, "history");
-    holds::<v1::TimelineEvent>(&text, "event");
-    holds::<v1::ExternalDeployReport>(&text, "record");
-    holds::<v1::JournalFaultReport>(&text, "journal");
-    holds::<v1::ImageInspectOutput>(&text, "inspect");
-    let plan: v1::Plan = serde_json::from_str(example(&text, "plan")).unwrap();
-    assert!(plan.steps.iter().all(|unit| unit.extra.is_empty()));
-    let check: serde_json::Value = serde_json::from_str(example(&text, "check")).unwrap();
-    let findings: Vec<Finding> = serde_json::from_value(check["findings"].clone()).unwrap();
-    assert_eq!(serde_json::to_value(&findings).unwrap(), check["findings"]);
-    for finding in plan.findings.iter().chain(&findings) {
-        assert!(Code::ALL.iter().any(|code| finding.is(*code)), "{}", finding.code);
-    }
-    serde_json::from_str::<serde_json::Value>(example(&text, "pins")).unwrap();
-    let mut shown: serde_json::Value = serde_json::from_str(example(&text, "permanent")).unwrap();
-    shown.as_object_mut().unwrap().remove("group");
-    let fix =
-        PermanentFix { form: FixFormat::StackFile, holds: vec!["api".into()], text: String::new(), notes: Vec::new() };
-    let mut printed = serde_json::to_value(&fix).unwrap();
-    printed["text"] = shown["text"].clone();
-    assert_eq!(printed, shown);
-}
-
 #[test]
 fn the_contract_shown_is_one() {
-    let text = read("docs/reference/contracts.md").unwrap();
-    let shown = text.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
+    let text = read("docs/settings.md").unwrap();
+    let shown =
+        text.split_once("## Contracts").unwrap().1.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
     let contract = pinnace_core::image::contract::read("shown", shown).unwrap();
     assert!(contract.wants_files() && contract.immutable && contract.most == Some(10_000_000));
 }
 
 #[test]
 fn the_scenarios_shown_can_be_read_and_the_first_one_runs() {
-    let text = read("docs/reference/scenarios.md").unwrap();
+    let text = read("docs/development/scenarios.md").unwrap();
     let shown = text.split("```toml\n").skip(1).map(|block| block.split_once("```").unwrap().0);
     let scenarios: Vec<_> = shown.map(|block| swarm_sim::Scenario::read(block).unwrap()).collect();
     let (world, faults) = scenarios[0].world(1_800_000_000_000_000_000).unwrap();
@@ -146,7 +100,7 @@ fn the_scenarios_shown_can_be_read_and_the_first_one_runs() {
 
 #[test]
 fn the_reference_has_every_key_of_a_scenario() {
-    let text = read("docs/reference/scenarios.md").unwrap();
+    let text = read("docs/development/scenarios.md").unwrap();
     let tables = ["node", "registry", "image", "tag", "gone", "engine_sees", "document", "service", "change"];
     let others = ["aaa = 1", "engine.aaa = 1", "control_plane.aaa = 1", "[[fault]]\nkind = 'aaa'"].map(str::to_owned);
     for wrong in tables.map(|table| format!("[[{table}]]\naaa = 1")).into_iter().chain(others) {

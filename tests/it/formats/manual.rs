@@ -51,9 +51,9 @@ fn code() -> Vec<(String, String)> {
     all
 }
 
-/// Returns the arguments and options in a help text, each with its description.
+/// Returns the arguments and options in a help text, each with the first line of its description and its values.
 fn described_options(help: &str) -> Vec<(&str, String)> {
-    let mut all: Vec<(&str, String)> = Vec::new();
+    let mut all: Vec<(&str, Vec<&str>)> = Vec::new();
     let mut is_within = false;
     for line in help.lines().filter(|line| !line.trim().is_empty()) {
         let text = line.trim();
@@ -61,68 +61,68 @@ fn described_options(help: &str) -> Vec<(&str, String)> {
             is_within = line.starts_with(' ') && text.starts_with(['-', '<', '[']);
             if is_within {
                 let (name, description) = text.split_once("  ").unwrap_or((text, ""));
-                all.push((name, description.trim().to_owned()));
+                all.push((name, Vec::from_iter(Some(description.trim()).filter(|text| !text.is_empty()))));
             }
-        } else if is_within && let Some((_, description)) = all.last_mut() {
-            *description += if description.is_empty() { "" } else { "<br>" };
-            *description += text;
+        } else if is_within && let Some((_, lines)) = all.last_mut() {
+            lines.push(text);
         }
     }
-    all
+    all.into_iter().map(|(name, lines)| (name, in_one_line(&lines))).collect()
 }
 
-/// An argument or an option, with its description.
-type OptionRow<'a> = (&'a str, String);
-
-fn option_table(rows: &[OptionRow<'_>]) -> String {
-    let mut text = if rows.is_empty() { String::new() } else { "| option | meaning |\n|---|---|\n".to_owned() };
-    for (name, description) in rows {
-        let _ = writeln!(text, "| `{}` | {} |", name.replace('|', "\\|"), description.replace('|', "\\|"));
+fn in_one_line(description: &[&str]) -> String {
+    let mut parts = vec![description[0].to_owned()];
+    let values: Vec<_> =
+        description.iter().filter_map(|line| Some(line.strip_prefix("- ")?.split_once(':')?.0)).collect();
+    if !values.is_empty() {
+        parts.push(format!("[possible values: {}]", values.join(", ")));
     }
-    if rows.is_empty() { text } else { text + "\n" }
-}
-
-/// Returns the options that several commands share, each with its most common description.
-fn shared_options<'a>(rows: impl Iterator<Item = OptionRow<'a>>) -> Vec<OptionRow<'a>> {
-    let mut counts: BTreeMap<&str, BTreeMap<OptionRow<'a>, usize>> = BTreeMap::new();
-    for row in rows.filter(|(name, _)| name.starts_with('-')) {
-        *counts.entry(flags(row.0).next().unwrap()).or_default().entry(row).or_default() += 1;
-    }
-    let usual = counts.into_values().filter_map(|meanings| meanings.into_iter().max_by_key(|(_, count)| *count));
-    usual.filter(|(_, count)| *count > 1).map(|(row, _)| row).collect()
+    parts.extend(description[1..].iter().filter(|line| line.starts_with('[')).map(|line| (*line).to_owned()));
+    parts.join(" ").replace('|', "\\|")
 }
 
 #[test]
 fn the_reference_has_every_option_of_each_command() {
     let mut commands = commands("");
-    let program = commands[""].clone();
-    commands.retain(|_, help| !help.contains("<COMMAND>"));
+    let program = commands.remove("").unwrap();
+    commands.retain(|_, help| listed_verbs(help).is_empty());
     let common = described_options(&program);
-    let own = |path: &str| {
-        let mut rows = described_options(&commands[path]);
-        assert!(options(&commands[path]).iter().all(|flag| rows.iter().any(|(name, _)| name.contains(flag))), "{path}");
-        rows.retain(|(name, _)| path.is_empty() || common.iter().all(|(shared, _)| shared != name));
-        rows
-    };
-    let shared = shared_options(commands.keys().flat_map(|path| own(path)));
-    let mut text = String::new();
+    let mut text = "## Commands\n\n| command | what it does | options |\n|---|---|---|\n".to_owned();
+    // For each flag, its forms and meanings, each with the commands that use it so.
+    let mut meanings: BTreeMap<&str, BTreeMap<(&str, String), Vec<&str>>> = BTreeMap::new();
     for (path, help) in &commands {
-        let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap();
-        let what = help.split("\n\n").next().unwrap();
-        let _ = writeln!(text, "## {}\n\n{what}.\n\n```text\n{usage}\n```\n", format!("pinnace {path}").trim());
-
-        let (listed_below, rows): (Vec<_>, Vec<_>) = own(path).into_iter().partition(|row| shared.contains(row));
-        text += &option_table(&rows);
-        if !listed_below.is_empty() {
-            let names: Vec<&str> = listed_below.iter().filter_map(|(name, _)| flags(name).next()).collect();
-            let _ = writeln!(text, "[Shared options](#shared-options): `{}`.\n", names.join("`, `"));
+        let mut rows = described_options(help);
+        assert!(options(help).iter().all(|flag| rows.iter().any(|(name, _)| name.contains(flag))), "{path}");
+        rows.retain(|(name, _)| name.starts_with('-') && common.iter().all(|(shared, _)| shared != name));
+        let mut names = Vec::new();
+        for row in rows {
+            let flag = flags(row.0).next().unwrap();
+            names.push(format!("`{flag}`"));
+            meanings.entry(flag).or_default().entry(row).or_default().push(path);
         }
-        if let Some((_, rest)) = help.split_once("\nExamples:\n") {
-            let examples: Vec<&str> = rest.lines().map_while(|line| line.strip_prefix("  ")).collect();
-            let _ = writeln!(text, "```text\n{}\n```\n", examples.join("\n"));
+        let usage = help.lines().find_map(|line| line.strip_prefix("Usage: pinnace ")).unwrap();
+        let (usage, what) = (usage.replace(" [OPTIONS]", "").replace('|', "\\|"), help.split("\n\n").next().unwrap());
+        let _ = writeln!(text, "| `{usage}` | {what} | {} |", names.join(" "));
+    }
+
+    text += "\n## Global options\n\n| option | meaning |\n|---|---|\n";
+    for (name, description) in &common {
+        let _ = writeln!(text, "| `{name}` | {description} |");
+    }
+    text += "\n## Options of commands\n\n| option | meaning |\n|---|---|\n";
+    for forms in meanings.values() {
+        let usual = forms
+            .values()
+            .map(Vec::len)
+            .max()
+            .filter(|most| forms.values().filter(|all| all.len() == *most).count() == 1);
+        let mut forms: Vec<_> = forms.iter().collect();
+        forms.sort_by_key(|(_, paths)| std::cmp::Reverse(paths.len()));
+        for ((name, description), paths) in forms {
+            let of = if usual == Some(paths.len()) { String::new() } else { format!(" of `{}`", paths.join("`, `")) };
+            let _ = writeln!(text, "| `{}`{of} | {description} |", name.replace('|', "\\|"));
         }
     }
-    let _ = write!(text, "## Shared options\n\n{}", option_table(&shared));
     super::docs::block("docs/reference/commands.md", "commands", &text);
 }
 

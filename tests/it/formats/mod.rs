@@ -4,5 +4,6 @@
 mod compatibility;
 pub(crate) mod docs;
 mod fuzz;
+mod json_schema;
 mod manual;
 mod samples;

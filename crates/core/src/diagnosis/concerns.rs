@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::log_facts::{describe_stopped, stopped_work};
@@ -26,7 +27,7 @@ use crate::world::exposure::{Data, Exposure, Move};
 /// The maximum number of services with local data whose task histories are read at a time.
 const DATA_KEEPERS: usize = 32;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConcernKind {
     DataLeft,
@@ -66,7 +67,7 @@ impl ConcernKind {
 }
 
 /// A problem of a service whose tasks are running.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Concern {
     pub kind: ConcernKind,
     /// A description that follows the service's name in a sentence, such as `is at its CPU limit`.

@@ -2,6 +2,7 @@
 //! unmet. This module adds the evidence that a need is met, and names what would check the others.
 
 use crate::swarm::postmortem::LastWords;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
@@ -18,7 +19,7 @@ use crate::text::command::Command;
 use crate::timeline::activity::{Period, SPAN};
 use crate::world::World;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum NeedState {
     Unmet,
@@ -27,7 +28,7 @@ pub enum NeedState {
 }
 
 /// The state of one need. A need that is unmet in several ways has an entry for each.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NeedEntry {
     /// In JSON, one of `image`, `room`, `ports`, `mounts`, `calls`, `callers`, `file` or `start-and-stop`.
     pub need: Need,

@@ -1,13 +1,14 @@
 //! The result of a diagnosis, in the form that `why`, `status` and a failed change print. The module
 //! `diagnosis` works it out.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::command::Command;
 use crate::time::Time;
 
 /// What is wrong with a service or a node, why, and what to do.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Diagnosis {
     /// True if the service or node needs attention now. Otherwise, the diagnosis is about recent failures.
     pub is_wrong: bool,
@@ -38,7 +39,7 @@ pub struct Diagnosis {
     pub victims: Vec<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DiagnosisSuspect {
     /// In JSON, one of `deploy`, `service`, `node`, `memory`, `disk`, `bind-source`, `volume-options`, `port`, `login`,
     /// `image`, `placement`, `restarts`, `need` or `unknown`.
@@ -53,7 +54,7 @@ pub struct DiagnosisSuspect {
     pub reason: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SuspectKind {
     Deploy,
@@ -121,12 +122,13 @@ impl Diagnosis {
 }
 
 /// An action that is recommended to the user, for example in a [`Diagnosis`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NextStep {
     /// The instruction, such as `roll back the service`.
     pub text: String,
-    /// The command that carries out the instruction, or `None` if no single command does.
+    /// The command that carries out the instruction, which is empty in JSON if no single command does.
     #[serde(with = "as_line")]
+    #[schemars(with = "String")]
     pub command: Option<Command>,
 }
 

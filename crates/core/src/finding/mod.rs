@@ -13,12 +13,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 pub use code::Code;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::Hint;
 
 /// The severity of a finding. Findings are displayed in the order of these variants.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[display(rename_all = "lowercase")]
 pub enum Severity {
@@ -31,7 +34,7 @@ pub enum Severity {
 }
 
 /// An error, warning or informational message about an image, a pin or a plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
     /// The code's stable name, from [`Code::name`]. This is a string so that findings from a newer version of pinnace
     /// can still be displayed.
@@ -57,7 +60,7 @@ pub struct Finding {
 }
 
 /// Whether the operator has overridden an error that is only a guess.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Guess {
     /// The error blocks its step until the operator allows it with `--allow`.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::contract::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
@@ -14,7 +15,7 @@ use crate::text::size::size;
 /// The maximum number of paths that a message lists for one broken rule.
 const NAMED: usize = 3;
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct ContractViolation {
     /// The name of the rule: `tag`, `immutable`, `platform`, `size`, `label`, `annotation`, `command`,
     /// `user`, `base`, `file-required`, `file-forbidden`, `file-only`.

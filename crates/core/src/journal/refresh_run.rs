@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ChangeEntry, OWNER_SILENCE_LIMIT, TicketContent};
@@ -38,7 +39,7 @@ impl TicketContent {
 }
 
 /// A refresh that has not applied all of its updates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnfinishedRefresh {
     /// The time that identifies the refresh.
     pub began: Time,

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{PartChange, Scope};
@@ -18,7 +19,7 @@ use crate::timeline::Workload;
 const NAMED: usize = 3;
 
 /// Whether a service's spec was known to work when its release was stored. The variants are ordered from worst to best.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SpecStanding {
     /// The service was unhealthy, or its labels define a probe that pinnace had not run.
@@ -90,7 +91,7 @@ impl Release {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReleaseFault {
     #[display("it is damaged or forged")]
@@ -103,7 +104,7 @@ pub enum ReleaseFault {
     Newer,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display, Serialize, Deserialize, JsonSchema)]
 #[display("release {number} is skipped: {fault}")]
 pub struct SkippedRelease {
     pub number: u64,

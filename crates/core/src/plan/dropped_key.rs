@@ -1,6 +1,7 @@
 //! The keys of a stack file that only Docker Compose applies. `docker stack deploy` drops them, so a service's spec has no
 //! trace of them, and only the journal remembers them.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::join_names;
@@ -23,7 +24,7 @@ const KEYS: [(&str, &str); 10] = [
     ("mac_address", "run this container outside the swarm, or remove the key"),
 ];
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DroppedKey {
     pub key: String,
     /// The devices' paths in the container, or the container's name. Empty for other keys.

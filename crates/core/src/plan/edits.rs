@@ -1,6 +1,7 @@
 //! Represents edits of a spec, and computes the edits between the current and the target values of a service's editable
 //! fields.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -12,7 +13,7 @@ use crate::swarm::{
 const PLATFORMS_KEY: &str = "Platforms";
 
 /// One edited field of a service's spec.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct SpecEdit {
     /// A JSON pointer to the field. If parents of the field were missing before the edit, points to the outermost
     /// missing parent.

@@ -1,5 +1,6 @@
 //! Lets a plan end an earlier change that is held after its canary, and that would otherwise block the plan.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::id::ChangeId;
@@ -7,7 +8,7 @@ use crate::text::sanitize::clean;
 
 /// An earlier change whose rollout is still paused after its canary tasks. A new plan ends that change before running
 /// its own first step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EndedHold {
     pub change: ChangeId,
     pub service: String,

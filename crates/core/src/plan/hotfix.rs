@@ -10,6 +10,7 @@ use crate::text::{clean, size};
 const LONGEST: usize = 128 * 1024 - 1;
 /// The smallest memory limit with which Docker starts a container, in bytes. Swarm itself accepts smaller limits.
 const LEAST_MEMORY: u64 = 6 << 20;
+/// The maximum length of a placement constraint, in bytes.
 const LONGEST_CONSTRAINT: usize = 1024;
 const CPU: u64 = 1_000_000_000;
 

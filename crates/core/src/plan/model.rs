@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -17,7 +18,7 @@ use crate::text::clean;
 use crate::text::hash::{hex, sorted_hash};
 use crate::time::Time;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlanKind {
@@ -48,7 +49,7 @@ impl PlanKind {
 }
 
 /// A complete description of a change. The executor makes no decision that is not in the plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {
     /// The format version in which the plan was first stored.
     pub v: u32,
@@ -116,7 +117,7 @@ pub struct WaitingUpdates {
 
 /// The health of services before a change. After the last step, pinnace compares with this baseline to see whether any
 /// service is worse off. The plan stores the baseline because Docker soon removes the old tasks.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServicesBefore {
     /// The names of the watched services whose tasks were failing.
@@ -138,7 +139,7 @@ impl ServicesBefore {
 
 /// The operator's decision to keep a version (an image or revision) that another tool deployed again after pinnace had
 /// rolled it back.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Acceptance {
     pub service: ServiceId,
     pub name: String,

@@ -13,6 +13,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ProposedRemoval, Rebuilt, Removal};
@@ -197,7 +198,7 @@ pub enum ServiceFate {
 }
 
 /// The part of a [`Proposal`] that is stored with the plan.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeploySource {
     /// The names of the stack files; empty for a hotfix. When a release is restored, this holds a name such as
     /// `release 3`.

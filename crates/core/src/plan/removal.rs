@@ -1,5 +1,6 @@
 //! The removal of a stack or a service. Its services go as steps of a change, and its other objects when that change ends.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Resource;
@@ -13,7 +14,7 @@ pub struct ProposedRemoval {
     pub kept: Vec<(RemovedObject, Vec<String>)>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RemovedObject {
     pub resource: Resource,
     pub id: String,
@@ -21,7 +22,7 @@ pub struct RemovedObject {
 }
 
 /// The part of a removal that is stored with its plan.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Removal {
     pub objects: Vec<RemovedObject>,
     /// The services that the plan says a rollback brings back. They are removed only if a release has them.

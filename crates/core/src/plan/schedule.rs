@@ -62,7 +62,7 @@ impl Plan {
 
     /// Estimates how long the plan takes, for example `about 25 s`. `settle` is how long new tasks must stay up.
     ///
-    /// Returns `None` if the plan carries out no step, or if a step has no estimate.
+    /// Returns `None` if the plan carries out no step that takes time, or if a step has no estimate.
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
         Self::describe_total(&[self], settle)
     }
@@ -70,7 +70,8 @@ impl Plan {
     /// Estimates how long `plans` take when applied one after another, in the form of [`Self::describe_duration`].
     pub fn describe_total(plans: &[&Self], settle: Duration) -> Option<String> {
         let times: Vec<Duration> = plans.iter().map(|plan| plan.duration(settle)).collect::<Option<_>>()?;
-        Some(format!("about {}", span(times.into_iter().reduce(Duration::saturating_add)?)))
+        let total = times.into_iter().fold(Duration::ZERO, Duration::saturating_add);
+        (!total.is_zero()).then(|| format!("about {}", span(total)))
     }
 
     fn duration(&self, settle: Duration) -> Option<Duration> {

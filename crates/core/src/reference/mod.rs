@@ -18,12 +18,15 @@ pub(crate) mod release;
 pub mod tag;
 
 use derive_more::Display;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::sanitize::clean;
 
 /// A content digest, `sha256:` and 64 hexadecimal digits: the identity of an image within a repository.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display, derive_more::Into)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display, derive_more::Into, JsonSchema,
+)]
 #[serde(try_from = "String", into = "String")]
 pub struct Digest(String);
 
@@ -58,7 +61,7 @@ impl TryFrom<String> for Digest {
 }
 
 /// The platform of a node or an image, in the spelling of registries (`amd64`, not `x86_64`).
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Display, JsonSchema)]
 #[display("{os}/{architecture}")]
 pub struct Platform {
     /// The operating system: `linux`, `windows`.

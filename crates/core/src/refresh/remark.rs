@@ -1,5 +1,6 @@
 //! Remarks, which explain why a refresh does not update a service.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
@@ -9,7 +10,7 @@ use crate::text::hint::Hint;
 
 /// The category of a remark, which is a message of `pinnace refresh` about some services. Remarks are listed in the
 /// order of these variants.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkKind {
     /// The service needs attention, and was last changed by an earlier `pinnace refresh`.

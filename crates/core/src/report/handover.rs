@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::chart::Chart;
@@ -50,6 +51,7 @@ const SEARCHED: usize = 50;
 /// The maximum number of stacks that get a chart in a report.
 const CHARTS: usize = 3;
 const CHART_WIDTH: usize = 80;
+/// The maximum number of events that a report lists below a chart.
 const CHART_EVENTS: usize = 12;
 
 #[derive(Clone, Copy, Debug)]
@@ -75,7 +77,7 @@ impl ReportPeriod {
 
 /// A report on a cluster, a group or a service, written for whoever takes over. Each list item is a sentence. In `wrong`
 /// and `open`, a sentence may suggest a command, in backquotes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Handover {
     pub cluster: String,
     pub since: Time,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::history::{CandidateSource, ImageRunOutcome, earlier, queries};
@@ -12,7 +13,7 @@ use crate::swarm::{GroupKey, Service, TaskState};
 use crate::world::World;
 
 /// An image that must be kept, with the services that need the image.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NeededImage {
     /// True if a service's current spec or a running task uses the image.
     pub runs: bool,

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::history::unread;
@@ -14,7 +15,7 @@ use crate::reference::tag::leading;
 use crate::time::Time;
 use crate::world::World;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct NodeImage {
     pub id: String,
     /// The image's tags, followed by its `repository@digest` names. containerd's image store keeps no name for an image

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::swarm::usage::{Gauge, NodeUsage, TaskUsage};
@@ -19,14 +20,14 @@ pub enum UsageOrder {
     Name,
 }
 
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct UsageList {
     pub nodes: Vec<NodeRow>,
     /// Only services with running tasks are listed.
     pub services: Vec<ServiceUsageRow>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct NodeRow {
     pub hostname: String,
     pub usage: Option<NodeUsage>,
@@ -34,7 +35,7 @@ pub struct NodeRow {
     pub not_measured: Option<String>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ServiceUsageRow {
     #[serde(skip)]
     pub id: ServiceId,
@@ -46,7 +47,7 @@ pub struct ServiceUsageRow {
     pub tasks: Vec<TaskRow>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct TaskRow {
     pub id: String,
     pub slot: Option<u64>,

@@ -61,6 +61,7 @@ pub const KEYS: [&str; 20] = [
     "trust",
     "tag_patterns",
 ];
+/// The maximum number of tag patterns in the configuration.
 const TAG_PATTERNS: usize = 500;
 const CLUSTER_KEYS: [&str; 6] = ["name", "host", "context", "swarm", "read_only", "protected"];
 

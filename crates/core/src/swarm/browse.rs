@@ -1,6 +1,7 @@
 //! What is read only when the operator asks to see it: a service's whole spec, the swarm's configs, secrets, networks and
 //! volumes, and the content of a config. All texts are sanitized and masked.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::id::{NodeId, ServiceId};
@@ -52,7 +53,9 @@ pub enum Browsed {
     Config(ConfigText),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::VariantArray, strum::Display)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::VariantArray, strum::Display, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "UPPERCASE")]
 pub enum SpecSection {
@@ -66,7 +69,7 @@ pub enum SpecSection {
 }
 
 /// One line of a service's spec.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Setting {
     pub section: SpecSection,
     pub name: String,
@@ -117,7 +120,7 @@ impl SwarmObject {
     }
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ConfigText {
     /// `None` if the content is not text.
     pub lines: Option<Vec<String>>,

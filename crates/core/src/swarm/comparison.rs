@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ProbeAnswer, Service, ServiceId, Task, TaskState};
@@ -22,7 +23,7 @@ pub fn describe_spread(new: u64, planned: u64) -> String {
 }
 
 /// A table that compares the canary tasks with the old tasks, and the last log lines of a canary.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CanaryComparison {
     /// Each row has a heading, the value for the new tasks, and the value for the old tasks.
     pub rows: Vec<[String; 3]>,

@@ -90,6 +90,7 @@ pub(crate) use ports::PortClaims;
 pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};
 pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use spec_difference::{SettingChange, SpecDifference};
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
@@ -330,7 +331,7 @@ impl EditableFields {
 
 /// A SHA-256 over the key-sorted JSON of a spec, without the image, the platforms and the force counter. The hash
 /// changes only when something else in the spec is edited.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct UntouchedHash(pub String);
 
 /// The rules by which a spec chooses nodes, besides its platforms.

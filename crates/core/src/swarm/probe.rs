@@ -4,6 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::safety_labels::PROBE_LABEL;
@@ -17,7 +18,7 @@ const LONGEST: usize = 1000;
 const CLEAR: u32 = 3;
 
 /// An HTTP request or TCP connection that checks each new task.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Probe {
     /// The port in the container.
     pub port: u16,

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A part of a service's spec that an update changed. Values are kept only where they cannot be secret, so never for
 /// environment variables, labels and commands.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SpecDifference {
     /// The JSON pointer of the changed field in the spec.
     pub path: String,
@@ -29,7 +30,7 @@ pub struct SpecDifference {
 }
 
 /// The values of a setting before and after an update, formatted for display.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SettingChange {
     /// The name of the setting within its spec field, such as `memory`. Empty if the field is a single setting.
     pub setting: String,

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -28,7 +29,7 @@ pub fn is_bookkeeping(label: &str) -> bool {
 }
 
 /// Identifies a part of a spec: either a whole field, or one named entry of a field, such as an environment variable.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct PartKey {
     /// The JSON pointer of the field in the spec.
     pub path: String,
@@ -110,7 +111,7 @@ impl SpecPart {
 
 /// A hash over a set of spec parts: either those of the task template, or those outside it (ports and labels). The hash
 /// is stored, so its computation must not change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PartsHash(String);
 
 impl PartsHash {
@@ -131,7 +132,7 @@ impl PartsHash {
 }
 
 /// Identifies a spec in the journal by hashes alone, without any of its values.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SpecCopy {
     pub template: PartsHash,
     /// The hash of the published ports and the labels; `None` if they should not be compared.

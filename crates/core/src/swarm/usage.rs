@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::id::{NodeId, ServiceId};
@@ -23,6 +24,7 @@ const CPU_AT_LIMIT: u64 = 80;
 const THROTTLED: u64 = 25;
 /// Memory counts as almost full from this percentage on, not counting the file cache.
 const MEMORY_FULL: u64 = 90;
+/// A disk counts as full once this percentage of its space or of its inodes is in use.
 const DISK_FULL: u64 = 95;
 
 /// A request to measure the resource usage of tasks through the Docker Engines on their nodes. If pinnace's temporary
@@ -54,7 +56,7 @@ pub struct UsageReport {
 }
 
 /// The CPU and memory usage of a task. A value is `None` if the task's node has no such counter.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TaskUsage {
     /// In billionths of a CPU, as Docker's limits are.
     pub nano_cpus: Option<u64>,
@@ -67,7 +69,7 @@ pub struct TaskUsage {
 }
 
 /// The usage of a whole machine, including programs outside Docker.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeUsage {
     /// The CPU usage as a percentage of all of the node's CPUs together.
     pub cpu_percent: Option<u64>,
@@ -78,7 +80,7 @@ pub struct NodeUsage {
     pub inodes: Option<Share>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Share {
     pub used: u64,
     pub total: u64,

@@ -6,6 +6,7 @@
 use std::ops::Add;
 
 use derive_more::{Deref, Display, Into};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, Flag};
@@ -44,7 +45,7 @@ impl Command {
 ///
 /// The console may replace each command with a key, so the sentence must read well both ways. Converting a hint to a
 /// string or storing it keeps only the text.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, Display, Deref, Into)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, Display, Deref, Into, JsonSchema)]
 #[serde(transparent)]
 #[display("{text}")]
 pub struct Hint {

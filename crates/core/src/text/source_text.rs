@@ -106,7 +106,9 @@ impl ConfigPosition {
 }
 
 /// A warning about a part of a file that could not be used. The rest of the file still applies.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
+)]
 pub struct ConfigWarning {
     pub file: String,
     /// The line number, counted from 1.

@@ -1,12 +1,20 @@
 //! Interprets the tasks of one service: which tasks crashed, which stayed up, and how healthy the service is.
 //!
-//! Health, the diagnosis and the executor all read a [`Timeline`], so they follow the same rules, which
-//! `docs/concepts/states.md` describes for users. A timeline knows nothing about the changes that pinnace has made.
+//! Health, the diagnosis and the executor all read a [`Timeline`], so they follow the same rules. A timeline knows
+//! nothing about the changes that pinnace has made.
+//!
+//! A long-running service has a problem in these cases:
+//!
+//! - Two tasks have crashed in a slot, and no later task there has lasted.
+//! - One task has crashed, and has not been replaced.
+//! - One task has crashed, and no task of the same revision has stayed up yet.
 //!
 //! These terms are used throughout:
 //!
 //! - A *slot* is one replica of a service, or one node of a global service. Tasks replace each other within a slot.
 //! - A *revision* is a task template together with its image.
+//! - A task has *crashed* if it exited when it should have kept running, or failed its health check. Evictions and node
+//!   restarts are not crashes.
 //! - A *run* is a task together with its interpretation, such as "crashed after 7 s".
 //! - A task has *lasted* once it has stayed up for long enough, and clearly longer than any crashed tasks of its
 //!   revision.

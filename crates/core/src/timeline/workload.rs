@@ -15,7 +15,7 @@ use crate::swarm::safety_labels::WORKLOAD_LABEL;
 use crate::swarm::{HealthCheck, RestartCondition, Service, ServiceMode, Task, TaskState, share_slot};
 use crate::time::{Time, span};
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Workload {
     /// A long-running service, which works as long as its tasks stay up.

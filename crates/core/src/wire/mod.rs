@@ -4,7 +4,8 @@
 //! the keys that they do not know. `spec_hashes.rs` removes the hashes of service specs from a plan before the plan is
 //! printed.
 
+mod schemas;
 mod spec_hashes;
 pub mod v1;
 
-pub use spec_hashes::without_spec_hashes;
+pub use spec_hashes::{PrintedPlan, without_spec_hashes};

@@ -1,4 +1,4 @@
-//! Version 1 of the JSON formats, which `docs/reference/json.md` describes for users.
+//! Version 1 of the JSON formats, whose doc comments become the descriptions in `docs/reference/schema.json`.
 //!
 //! This file has the output of `status`, `history`, `events`, `logs`, `record` and `journal`, starting with
 //! [`StatusOutput`]. Plans and change records are re-exported from their own modules.
@@ -10,6 +10,7 @@
 //! - `image_search.rs`: `where`.
 //! - `images.rs`: `outdated`, `keep`, `prune` and `inspect --tags`.
 //! - `inspection.rs`: the conversion of an image's inspection to the output in `inspect.rs`.
+//! - `objects.rs`: `show` and `remove`.
 //! - `tools.rs`: `check` and `config`.
 
 mod changes;
@@ -17,6 +18,7 @@ mod image_search;
 mod images;
 mod inspect;
 mod inspection;
+mod objects;
 mod pending;
 mod refresh;
 mod releases;
@@ -33,6 +35,7 @@ pub use images::{
     TagsOutput,
 };
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
+pub use objects::{NamedObjectOutput, ObjectEntry, ObjectsOutput, RemovedObjectsOutput, SettingsOutput};
 pub use pending::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
     WhyMovedTask, WhyNode, WhyOutput,
@@ -41,6 +44,7 @@ pub use refresh::{RefreshOutput, RefreshRemark, RefreshUpdate, RefreshedService}
 pub use releases::{
     KeptReleaseEntry, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use tools::{
     CheckOutput, CodeEntry, ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput, SwarmCheckOutput,
@@ -62,7 +66,7 @@ use crate::swarm::{ChangeId, PublishMode, PublishedPort, SpecDifference};
 use crate::time::Time;
 
 /// The output of `pinnace status --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusOutput {
     /// The name of the cluster's Docker context, or the cluster's address if there is no context.
     pub cluster: String,
@@ -92,7 +96,7 @@ pub struct StatusOutput {
 }
 
 /// Describes a cluster that responds but does not work fully, in [`StatusOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusDegradation {
     /// The state: `cut off`, `write failed` or `slow`.
     pub state: String,
@@ -100,7 +104,7 @@ pub struct StatusDegradation {
     pub hint: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusNode {
     pub hostname: String,
     /// The role: `manager` or `worker`.
@@ -121,7 +125,7 @@ pub struct StatusNode {
     pub diagnosis: Option<Diagnosis>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusService {
     /// The service's full name, including any stack prefix.
     pub name: String,
@@ -137,11 +141,14 @@ pub struct StatusService {
     /// The number of running tasks, not counting tasks on nodes that are down.
     pub running: u64,
     pub desired: u64,
-    /// The service's health, as one of the labels of [`HealthState`](crate::swarm::HealthState::label).
+    /// `ok`, `updating`, `starting`, `pending`, `failing`, `crash-loop`, `restarting`, `paused`, `held`, `degraded`,
+    /// `node-down`, `missing`, `finished`, `stopped` or `unknown`. A service scaled to 0 is `updating` until the last
+    /// task has ended.
     pub state: String,
     /// The service's row as the console and the table of `pinnace status` show it.
     #[serde(default)]
     pub summary: StatusSummary,
+    /// The published ports, including ports chosen by Docker.
     #[serde(default)]
     pub ports: Vec<StatusPort>,
     /// The newest task error, or the reason why a task is pending. Only set if the service's state needs attention.
@@ -178,8 +185,10 @@ pub struct StatusService {
 }
 
 /// A service's state as pinnace displays it. The wording is meant for people and may change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusSummary {
+    /// A value of the service's `state`, or one of `errors`, `refusing`, `silent`, `at-limit`, `disk-full`, `moved`,
+    /// `off-spec`, `held-back` and `up-again`.
     pub state: String,
     /// The image that is serving. This is the image in the service's spec, unless only old tasks are running.
     pub image: String,
@@ -201,7 +210,7 @@ impl From<Summary> for StatusSummary {
 }
 
 /// A rollback that Docker performed instead of pinnace, in [`StatusService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusRolledBack {
     /// Who started the rollback: `engine` after a failed update, or `client` for `docker service rollback`.
     pub by: String,
@@ -212,7 +221,7 @@ pub struct StatusRolledBack {
 }
 
 /// A service's role and replication state in a database, in [`StatusService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusMember {
     /// `primary`, `replica` or `unknown`.
     pub role: String,
@@ -229,7 +238,7 @@ pub struct StatusMember {
 }
 
 /// A database of pgEdge's control plane, in [`StatusOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusDatabase {
     pub group: String,
     /// The database's state, as the control plane names it.
@@ -242,7 +251,7 @@ pub struct StatusDatabase {
 }
 
 /// What changed in a failing service, in [`StatusService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusChanged {
     /// A description of what changed, without the values of environment variables.
     pub text: String,
@@ -251,7 +260,7 @@ pub struct StatusChanged {
 }
 
 /// What another tool deployed again after a rollback, in [`StatusService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusReturned {
     /// The id of the rollback, or of the change that an operator ordered to roll back.
     pub change: ChangeId,
@@ -270,7 +279,7 @@ pub struct StatusReturned {
 }
 
 /// Statistics about a service's recent crashes, in [`StatusService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusCrashes {
     /// The number of crashes in the ten minutes before the newest crash.
     pub count: u64,
@@ -292,7 +301,7 @@ pub struct StatusCrashes {
 }
 
 /// The output of `pinnace history --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryOutput {
     /// The changes in the swarm's journal, newest first.
     pub changes: Vec<HistoryChange>,
@@ -320,7 +329,7 @@ pub struct HistoryOutput {
 }
 
 /// One version of a service's task template and image, in [`HistoryOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryRevision {
     /// The revision's id, which `--to` accepts.
     pub id: String,
@@ -341,7 +350,7 @@ pub struct HistoryRevision {
 }
 
 /// An image that a service can be rolled back to, in [`HistoryOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryCandidate {
     /// The image, in a form that `--to` accepts.
     #[serde(flatten)]
@@ -373,7 +382,7 @@ pub struct HistoryCandidate {
     pub commit: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryChange {
     /// The change's id, a `UUIDv7`.
     pub id: ChangeId,
@@ -407,7 +416,7 @@ pub struct HistoryChange {
 }
 
 /// One step of a [`HistoryChange`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryUnit {
     /// The service's full name, including any stack prefix.
     pub service: String,
@@ -442,7 +451,7 @@ pub struct HistoryUnit {
 // Records of images that other tools deployed: the output of `pinnace record --json`, and a part of `pinnace history --json`.
 
 /// A record that a service ran an image without problems after another tool deployed the image.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExternalDeployEntry {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
@@ -464,7 +473,7 @@ pub struct ExternalDeployEntry {
 }
 
 /// The output of `pinnace record --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExternalDeployReport {
     /// The services whose current images this command added to the history.
     pub recorded: Vec<ExternalDeployEntry>,
@@ -477,13 +486,13 @@ pub struct ExternalDeployReport {
 }
 
 /// The output of `pinnace journal check --json` and `pinnace journal repair --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct JournalFaultReport {
     /// The faulty journal entries, ordered by config name. Empty if the journal has no faults.
     pub faults: Vec<JournalFaultEntry>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct JournalFaultEntry {
     /// The name of the Docker config that holds the faulty journal entry.
     pub config: String,
@@ -501,7 +510,7 @@ pub struct JournalFaultEntry {
 }
 
 /// One log line in the output of `pinnace logs --json`, which prints one JSON object per line.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LogLineOutput {
     /// The log line's timestamp. `null` if the line has no timestamp.
     pub at: Option<Time>,
@@ -521,7 +530,7 @@ pub struct LogLineOutput {
 }
 
 /// The `--json` output of a read-only command that was run against several clusters.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SeveralClustersOutput {
     /// The result for each cluster, in the order in which the clusters were named.
     pub clusters: Vec<ClusterOutput>,
@@ -538,7 +547,7 @@ pub struct ClusterLine<'a, T> {
 }
 
 /// One cluster's result in [`SeveralClustersOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterOutput {
     pub cluster: String,
     /// The exit code that the command would have for this cluster alone. 4 means that the cluster cannot be reached or
@@ -555,7 +564,7 @@ pub struct ClusterOutput {
 }
 
 /// An event that no pinnace change accounts for, in [`HistoryOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryExternalEvent {
     /// When the event happened, by the leader's clock, or else when the event was first seen.
     pub at: Time,
@@ -607,7 +616,7 @@ impl From<&ExternalEvent> for HistoryExternalEvent {
 }
 
 /// A line of `pinnace events --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TimelineEvent {
     /// When the event happened, by the leader's clock. For an event that this machine observed, when the event was
     /// first seen. `null` if unknown.
@@ -652,7 +661,7 @@ impl From<&HistoryEntry<'_>> for TimelineEvent {
 }
 
 /// An operator's order to a change, in [`HistoryChange`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryCommand {
     /// The time of the order, by the clock of the operator's machine.
     pub at: Time,
@@ -668,7 +677,7 @@ impl From<OperatorCommandEntry> for HistoryCommand {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusPort {
     /// The published port, whether the user or Docker chose the number. `null` if each node chooses its own port.
     pub published: Option<u16>,

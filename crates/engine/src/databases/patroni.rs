@@ -8,6 +8,7 @@
 //! 4. The members' logs, which reveal only their roles.
 //!
 //! The exec and the job run `helper.py`, because Python is the only tool that every Patroni image has.
+//! For a switchover, the script reads the password of the API inside the container.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

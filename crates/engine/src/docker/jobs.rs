@@ -5,6 +5,9 @@
 //! twice, and may keep repeating it (moby#53632). Any new leader also retries a job that failed. In contrast, a
 //! replicated service with the restart condition `none` keeps its finished task through elections, drains and restarts
 //! of its node.
+//!
+//! A leftover helper job can still run if its task had not started yet, if someone updates the service, or if Docker
+//! deletes the task, which happens after the node has been down for a day.
 
 use std::time::Duration;
 

@@ -1,5 +1,9 @@
 //! Tags locally built images under `pinnace-kept`, so that they stay available for a rollback, and removes the old
 //! tags.
+//!
+//! Until its first rebuild is deployed, a service refers to a local image by tag, so a task that restarts already gets
+//! the new build, and Docker's `failure_action: rollback` cannot undo that deploy. `docker stack deploy` replaces the
+//! ID of a local build with the tag again, which restarts the service.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

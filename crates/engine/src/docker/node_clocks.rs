@@ -10,6 +10,14 @@
 //!
 //! A task can be months old, and the node's clock may have been corrected since. The newest log lines reveal that; see
 //! [`NodeClocks::check_against_log`].
+//!
+//! The estimate has these limits:
+//!
+//! - If a clock has drifted since the node last reported a task, this shows only when the node starts another task.
+//! - If a node has reconnected or been edited since its tasks started, a clock that is behind looks less so. The error
+//!   equals the startup time of the node's fastest task.
+//! - If the connected manager is not the leader and has never run a task, its clock counts as correct until a change
+//!   starts, or until the console receives Docker's events.
 
 use std::collections::HashMap;
 

@@ -1,6 +1,6 @@
 //! Sets up TLS: the crypto provider, the system's root certificates, and client configurations.
 //!
-//! pinnace uses `rustls` with ring, so the machine does not need OpenSSL.
+//! pinnace uses `rustls` with ring, so the machine does not need OpenSSL. ring has no post-quantum key exchange.
 
 use std::fmt::Display;
 use std::path::Path;

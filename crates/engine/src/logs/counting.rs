@@ -22,11 +22,13 @@ use crate::docker::{Docker, LogRange, LogTarget};
 
 /// The maximum number of lines that one request reads from a task's log.
 const MOST_LINES: u32 = 100_000;
+/// The approximate number of bytes that one request may read from a task's log.
 const MOST_BYTES: usize = 64 << 20;
 /// The maximum number of bytes kept of a line. It is generous because a truncated JSON line cannot be parsed.
 const LONGEST_LINE: usize = 1 << 20;
 /// The minimum number of lines that are read from the start of a log. More are read if these cover less than `SPAN`.
 const FIRST_LINES: u32 = 1000;
+/// The minimum number of a log's last lines that are searched to find when an error began.
 const SEARCHED_LINES: u32 = 5000;
 /// The largest `tail` that a search requests, which limits how far back the engine has to seek.
 const MOST_SKIPPED: u32 = 2_000_000;

@@ -4,6 +4,9 @@
 //! Sigstore's library verifies keys, certificates and transparency logs, but ignores the content of the signed
 //! statement. This module checks the content, because an attestation of a failed scan is validly signed too.
 //!
+//! A signature covers one digest, and says nothing about the repository. `pinnace outdated` does not verify signatures,
+//! so it may offer an image that the plan then refuses.
+//!
 //! Start at `signer`. `provider.rs` supplies the library with cryptographic algorithms.
 
 mod provider;

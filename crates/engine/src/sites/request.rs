@@ -22,6 +22,7 @@ use crate::http::{ConnectError, Connection, Connector, Proxies, Trust, client_co
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout for the first byte of a response's body.
 const FIRST_BYTE: Duration = Duration::from_secs(1);
+/// The maximum number of redirects that are followed for one URL.
 const REDIRECTS: usize = 10;
 /// The length in bytes to which the target URL of a redirect is shortened for display.
 const LONGEST_NAME: usize = 200;

@@ -147,7 +147,7 @@ fn a_removed_stack_comes_back_with_its_networks_and_a_key_that_was_saved_by_the_
         let output = shell.env("DOCKER_HOST", format!("unix://{}", lab.socket(1).display())).output().unwrap();
         assert!(output.status.success(), "{script}: {output:?}");
     };
-    let manual = crate::sources::read("docs/concepts/releases.md").unwrap();
+    let manual = crate::sources::read("docs/rollback.md").unwrap();
     let blocks = manual.split_once("## Save the key").unwrap().1.split("```sh").skip(1);
     let scripts: Vec<&str> = blocks.map(|block| block.split_once("```").unwrap().0).collect();
     shell(scripts[0]);

@@ -1,12 +1,15 @@
 //! A possible cause in words, with its remedy, and the needs that such a cause can concern.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::{DiagnosisSuspect, Remedy, SuspectKind};
 use crate::text::clean;
 
 /// Something that a task needs in order to work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Need {
     /// The image exists, fits the node's platform, and the node can pull it.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::{Attribution, NEIGHBOURS};
@@ -15,7 +16,7 @@ use crate::world::World;
 /// The maximum number of events that are shown for one service.
 const EVENTS: usize = 6;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Happening {
     pub at: Time,
     pub text: String,

@@ -8,6 +8,7 @@ mod hosts;
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::calls::{callees, tasks_by_error, to_unused_addresses};
@@ -32,7 +33,7 @@ use crate::world::exposure::Exposure;
 
 pub use events::{Happening, absences};
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Circumstances {
     /// The error that running tasks keep logging, with its rate.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Call, ConnectionTest};
@@ -15,7 +16,9 @@ use crate::text::{clean, grouped, join_names};
 use crate::world::World;
 
 /// What became of one connection. The helper prints these words.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::EnumString, strum::Display)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::EnumString, strum::Display, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum CallResult {
@@ -51,7 +54,7 @@ pub struct ConnectionReadings {
 }
 
 /// The result of a connection test.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ConnectionReport {
     /// The host names of the nodes from which the calls were tried.
     pub nodes: Vec<String>,
@@ -61,7 +64,7 @@ pub struct ConnectionReport {
     pub untested: Vec<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CallRow {
     /// The calling service; `None` if no caller is known.
     pub from: Option<String>,
@@ -71,7 +74,7 @@ pub struct CallRow {
     pub results: Vec<Vec<CallResult>>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct CallFault {
     pub text: String,
     pub next: NextStep,

@@ -2,6 +2,9 @@
 //!
 //! The status is read from its position in the log format, so a visitor cannot fake a status by putting it in a path or
 //! a header.
+//!
+//! Some access logs show the same path for every page, as php-fpm does by default. It is then impossible to tell which
+//! page fails or is refused.
 
 use serde_json::Value;
 

@@ -655,6 +655,9 @@ impl Facts {
     }
 
     /// True if the registry of `reference` has reported a pull limit. Each image lookup there costs one or two pulls.
+    ///
+    /// A pull-through cache under its own host name hides the limit of its upstream registry, so listing commits
+    /// through such a cache can use up the operator's allowance.
     pub fn counts_pulls(&self, reference: &str) -> bool {
         ImageRef::parse(reference).is_ok_and(|image| self.allowances.contains_key(&image.host))
     }

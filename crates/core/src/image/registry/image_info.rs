@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::LookupError;
@@ -54,7 +55,7 @@ pub struct IndexEntry {
     pub subject: Option<Digest>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ImageLayer {
     /// The digest of the compressed layer, as the registry serves it.
     pub digest: Digest,
@@ -68,7 +69,7 @@ pub struct ImageLayer {
 }
 
 /// The configuration of an image. Values of environment variables are left out: they may hold secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImageConfig {
     pub created: Option<Time>,
@@ -99,7 +100,7 @@ pub struct ImageConfig {
     pub history: Vec<BuildStep>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BuildStep {
     pub created: Option<Time>,
@@ -148,7 +149,7 @@ impl ImageInfo {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct FileEntry {
     /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
     pub path: String,
@@ -160,7 +161,7 @@ pub struct FileEntry {
     pub checksum: u32,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ImageFileKind {
     /// A file, or a hard link to one.

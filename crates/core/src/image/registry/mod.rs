@@ -125,6 +125,7 @@ pub struct ResolvedImage {
     #[serde(default)]
     pub children: Vec<Digest>,
     /// Platforms of the swarm's nodes that the image's index lists, but whose manifests are missing from the registry.
+    /// A missing layer is not detected here. Only an actual pull reveals it, for example with `--pull-first`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<Platform>,
     /// The registry's request limit, if it reports one.

@@ -16,6 +16,7 @@ mod replicas;
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::history::hotfixes_in_effect;
@@ -29,7 +30,7 @@ use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, ServiceId, member_
 use crate::text::{clean, grouped_as_met, quoted};
 use crate::world::World;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, derive_more::Display)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, derive_more::Display, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FixFormat {
     /// A JSON fragment of a database spec, for pgEdge's API.
@@ -55,7 +56,7 @@ impl FixFormat {
 }
 
 /// Text that the operator can copy into the tool that owns the services, so that the next deploy keeps a change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct PermanentFix {
     pub form: FixFormat,
     /// The display names of everything that the fix covers, such as `the database`, `n1` or `api`.

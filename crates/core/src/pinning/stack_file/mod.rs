@@ -19,4 +19,4 @@ pub use dropped::{DroppedParts, UnsetUse};
 pub use env_file::{IncompleteValue, read_env_file};
 pub use tree::TOO_EXPANDED;
 pub use variables::Variables;
-pub use write::write;
+pub use write::{Written, write};

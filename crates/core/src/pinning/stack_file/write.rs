@@ -10,7 +10,7 @@ use crate::reference::is_equivalent;
 use crate::text::sanitize::quoted;
 
 /// The result of writing images into a stack file.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct Written {
     #[serde(skip)]
     pub text: String,
@@ -19,14 +19,14 @@ pub struct Written {
     pub left: Vec<LeftLine>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct ChangedLine {
     pub line: usize,
     pub before: String,
     pub after: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 pub struct LeftLine {
     pub service: String,
     pub todo: String,

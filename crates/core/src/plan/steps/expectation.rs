@@ -2,13 +2,14 @@
 //!
 //! The dependencies show which crashes the deploy may have caused itself, by restarting those services.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::object::Stage;
 use super::{Step, is_default};
 use crate::timeline::Workload;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent field of the stored form")]
 pub struct Expectation {
@@ -44,7 +45,7 @@ impl Expectation {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NeededService {
     pub name: String,
     /// True if a finished step proves that the service is ready, because the service is a job, or has a health check or

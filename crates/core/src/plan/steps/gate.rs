@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Step, StepAction};
@@ -26,7 +27,7 @@ use crate::time::span;
 pub const STEADY_REPLICATION: Duration = Duration::from_secs(10);
 
 /// A check that decides whether a step may begin, or whether it is done.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "gate", rename_all = "kebab-case")]
 pub enum PlannedGate {
     Pull(Pull),
@@ -55,7 +56,7 @@ pub enum PlannedGate {
 }
 
 /// Pulls the new image before the change stops any task.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Pull {
     /// All nodes that may get a task, because the scheduler chooses among them only later.
     pub nodes: Vec<NodeId>,
@@ -65,14 +66,14 @@ pub struct Pull {
 }
 
 /// Runs the command in the label `pinnace.backup` before the change stops any task.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Backup {
     pub timeout_seconds: u64,
 }
 
 /// Keeps a single replica on the node that has its data, with a temporary constraint. The constraint is removed when the
 /// change ends, so it also covers a rollback of the step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Stay {
     pub node: NodeId,
     pub host: String,
@@ -80,7 +81,7 @@ pub struct Stay {
 
 /// Updates only a few tasks first. Docker has no canaries, so pinnace sets an update policy with the longest possible
 /// delay. Docker then replaces one batch of tasks and waits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Canary {
     pub tasks: u64,
     /// How many seconds to wait before updating the remaining tasks, if nothing has failed. `None` waits for the

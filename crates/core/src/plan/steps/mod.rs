@@ -31,6 +31,7 @@ pub mod rewrite;
 pub mod scale;
 pub(super) mod state;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strum::IntoStaticStr;
@@ -486,7 +487,9 @@ impl Step {
 }
 
 /// Whether a step is carried out, and if so, whether it counts as an update or as a rollback.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum StepAction {
@@ -522,7 +525,7 @@ impl StepAction {
 }
 
 /// An image reference with its digest, if that is known.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct SpecImage {
     /// The reference that is, or will be, in the spec.
     pub image: String,
@@ -537,7 +540,7 @@ impl SpecImage {
     }
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct TaskImpact {
     /// The number of tasks that are replaced.
     pub restarts: u64,
@@ -599,7 +602,7 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 /// A node that may run a step's tasks.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct CandidateNode {
     pub node: String,
     /// The number of the service's tasks on the node now.

@@ -3,6 +3,7 @@
 //!
 //! None of these steps is rolled back. However, the rollback of a deploy ends by stopping the services that were added.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Describe;
@@ -16,7 +17,7 @@ use crate::text::sanitize::{clean, quoted};
 use crate::timeline::Workload;
 
 /// A step that edits no spec. `Step::name` names the resource, service or site that the step acts on.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "does", rename_all = "kebab-case")]
 pub enum ObjectStep {
     Create {
@@ -54,7 +55,7 @@ pub enum ObjectStep {
     Verify,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum WatchReason {
     /// The deploy may interrupt a dependency of this service, so the step checks that the service works as it did
@@ -65,7 +66,9 @@ pub enum WatchReason {
 }
 
 /// The kinds of object that a stack has besides its services.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Resource {

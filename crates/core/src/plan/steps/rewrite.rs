@@ -3,6 +3,7 @@
 //! Only the process that made the proposal has the new spec, in memory. The step names the changed parts, and
 //! identifies the old and new spec by hashes.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Direction, PlannedPart, Replicas, SpecEdit, Step, StepKind};
@@ -11,7 +12,7 @@ use crate::text::name_list::join_parts;
 use crate::text::sanitize::clean;
 use crate::timeline::Workload;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rewrite {
     pub changes: Vec<PartChange>,
     /// The changed fields whose values are safe to store, because they cannot contain a secret: mode, ports, policies,
@@ -31,7 +32,7 @@ pub struct Rewrite {
     pub is_scheduled: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RewriteEnd {
     /// The hash of the task template and the changed settings.
     pub spec: String,
@@ -42,7 +43,7 @@ pub struct RewriteEnd {
 }
 
 /// Which tasks Docker replaces when it gets the new spec.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Replaced {
     None,
@@ -53,7 +54,7 @@ pub enum Replaced {
     ForTemplate,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PartChange {
     #[serde(flatten)]
     pub key: PartKey,
@@ -64,7 +65,7 @@ pub struct PartChange {
     pub values: Option<[String; 2]>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PartEdit {
     Added,

@@ -8,6 +8,7 @@
 
 mod notes;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
@@ -21,7 +22,7 @@ use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{Probe, REPLICAS, UntouchedHash};
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum UnitObject {
     #[default]
@@ -29,8 +30,8 @@ enum UnitObject {
     Node,
 }
 
-/// A step in the form in which it is stored. `docs/reference/json.md` describes the keys.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// A step in the form in which it is stored.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 struct Unit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,34 +52,41 @@ struct Unit {
     effect: TaskImpact,
     #[serde(default)]
     edits: Vec<SpecEdit>,
+    /// A hash of the unedited parts of the spec.
     rest: UntouchedHash,
     #[serde(default)]
     engine_rolls_back: bool,
     #[serde(default)]
     credentials: CredentialOrigin,
+    /// True if the stored credentials are removed, because the service moves to a public image in another registry.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     drops_credentials: bool,
 
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     lands: Vec<CandidateNode>,
+    /// Why the image needs `--unverified`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unchecked: Option<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     from_ran: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     from_failed: bool,
+    /// Whether pinnace treats the service as a job.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     job: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     undoes_rollback: bool,
+    /// Set if the old image may be unable to read the data after the update.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     changes_data: bool,
+    /// Set if the step will not be rolled back automatically once a new task has started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     no_way_back: Option<super::NoWayBack>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rebuilt: Option<Box<super::Rebuilt>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     versions: Option<Box<super::TagVersions>>,
+    /// Set if the image was built on the node, and gets a tag in the repository `pinnace-kept`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     keeps_build: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -89,8 +97,10 @@ struct Unit {
     pace: Option<Pace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seconds: Option<u64>,
+    /// Docker's monitor period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     monitor_seconds: Option<u64>,
+    /// Steps with the same number run at the same time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wave: Option<u32>,
     #[serde(default, skip_serializing_if = "super::steps::is_default")]
@@ -105,6 +115,7 @@ struct Unit {
     patroni: Vec<MemberRule>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     control_plane: Option<Box<Delegation>>,
+    /// Everything that is checked before or after the step, including what `care` lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     gates: Option<Vec<PlannedGate>>,
     #[serde(flatten)]
@@ -112,7 +123,7 @@ struct Unit {
 }
 
 /// The precautions of a step. They repeat the gates of the same names, in the place where the manual shows them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 struct Care {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -330,6 +341,16 @@ fn without_prefix(kind: &str) -> &str {
 impl Serialize for Step {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         Unit::from(self).serialize(serializer)
+    }
+}
+
+impl JsonSchema for Step {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Step".into()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        Unit::json_schema(generator)
     }
 }
 

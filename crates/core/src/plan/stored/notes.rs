@@ -1,17 +1,20 @@
 //! Stores a step's notes as two lists of texts, one for reasons and one for other notes. Parallel lists hold the codes
 //! and ranks.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Rank, Step, StepNote};
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(super) struct StoredNotes {
     reasons: Vec<String>,
     notes: Vec<String>,
+    /// The code of each sentence in `reasons`, in the same order. Older plans lack the codes and ranks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     reason_codes: Vec<String>,
+    /// The code of each sentence in `notes`, in the same order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     note_codes: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

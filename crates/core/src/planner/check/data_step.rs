@@ -237,6 +237,7 @@ fn refused_data(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubjec
     comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
+/// Reports a change of Spock's major version, which pgEdge's control plane refuses (see its changelog for 0.11).
 fn other_spock(ImageComparison { case, service, before }: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
     let major = |image: &ImageRef| Some(Version::at_start(image.tag.as_deref()?.split_once("-spock")?.1)?.0.major());
     let (old, new) = major(before).zip(major(case.image)).filter(|(old, new)| old != new)?;

@@ -8,6 +8,7 @@ use crate::planner::{Draft, Inputs, about};
 use crate::swarm::safety_labels::{BACKUP_LABEL, BACKUP_TIMEOUT_LABEL};
 use crate::text::duration;
 
+/// The timeout for a backup command, unless the service has the label `pinnace.backup-timeout`.
 const USUAL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Makes each image update wait for the service's backup command, if the service has one. A rollback never waits for a

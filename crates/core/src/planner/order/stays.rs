@@ -2,6 +2,9 @@
 //!
 //! Docker's scheduler has no memory: a new task goes to the node with the fewest tasks, wherever its volume is. So the
 //! step gets a [`Stay`], for which the executor adds a temporary constraint. If the task cannot stay, the plan warns.
+//!
+//! Removing the constraint restarts nothing. However, until the task is next replaced,
+//! `docker stack deploy --with-registry-auth` may restart it.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! The table of known products.
 //!
 //! The directories and environment variables are those of the products' official images and of Bitnami's images.
-//! `docs/reference/upgrade-rules.md` gives the source of each rule.
+//! A comment above each upgrade rule gives its source. `docs/databases.md` summarizes the rules for users.
 
 use super::{Detour, OneWayUpdates, Product, Upgrade, UpgradeRules};
 
@@ -78,6 +78,7 @@ pub(super) const POSTGRESQL: Product = Product {
     version_variables: &["PG_MAJOR", "PG_VERSION", "PGVERSION", "POSTGRESQL_VERSION"],
     version_marker: Some("pg"),
     majors: 8..=40,
+    // Source: the PostgreSQL manual, and the entrypoint of the official image.
     data_step: Some(UpgradeRules {
         minor_is_safe_from: 10,
         upgrade: Upgrade::Migration,
@@ -100,6 +101,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--dbpath"],
         version_variables: &["MONGO_VERSION", "MONGO_MAJOR"],
         majors: 2..=30,
+        // Source: the MongoDB manual. The stop at 8.3 is inferred.
         data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceThrough(&["3.4", "3.6", "4.0", "4.2", "4.4", "5.0", "6.0", "7.0", "8.0", "9.0"]),
@@ -117,6 +119,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--datadir"],
         version_variables: &["MYSQL_VERSION", "MYSQL_MAJOR"],
         majors: 5..=99,
+        // Source: the MySQL manual, on upgrade paths and downgrades.
         data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4", "9.7"]),
@@ -142,6 +145,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--datadir"],
         version_variables: &["MARIADB_VERSION", "MARIADB_MAJOR"],
         majors: 5..=30,
+        // Source: MariaDB's upgrade notes.
         data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlace,
@@ -157,6 +161,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         default_directories: &["/var/opt/mssql/data"],
         directory_settings: &["MSSQL_DATA_DIR"],
         majors: 2017..=2099,
+        // Source: SQL Server's upgrade notes.
         data_step: Some(UpgradeRules { upgrade: Upgrade::InPlace, advice: "back up every database first", ..BY_MAJOR }),
         ..DATABASE
     },
@@ -166,6 +171,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch"],
         default_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch/data"],
         directory_settings: &["-Epath.data", "path.data"],
+        // Source: Elasticsearch's own version check, and a third party for the stop at 8.19.
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             detours: &[
@@ -185,6 +191,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch"],
         default_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch/data"],
         directory_settings: &["-Epath.data", "path.data"],
+        // Source: OpenSearch's own version check.
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             refusal: OneWayUpdates::AnyUpdate,
@@ -199,6 +206,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/cassandra", "/bitnami/cassandra"],
         default_directories: &["/var/lib/cassandra/data", "/bitnami/cassandra/data"],
         version_variables: &["CASSANDRA_VERSION"],
+        // Source: Cassandra's upgrade notes.
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             advice: "take a snapshot first, and run nodetool upgradesstables afterwards",
@@ -212,6 +220,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse"],
         default_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse/data"],
         majors: 18..=99,
+        // Source: the ClickHouse manual, on upgrades.
         data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceAfterAYear,
@@ -239,6 +248,7 @@ pub(super) static PRODUCTS: &[Product] = &[
             "INFLUXDB_DATA_DIR",
         ],
         version_variables: &["INFLUXDB_VERSION"],
+        // Source: the InfluxDB manual, on `influxd downgrade`.
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::Migration,
             refusal: OneWayUpdates::MinorOf(2),
@@ -252,6 +262,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["nextcloud"],
         version_variables: &["NEXTCLOUD_VERSION"],
         majors: 9..=99,
+        // Source: the entrypoint of the official image.
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             refusal: OneWayUpdates::AnyUpdate,
@@ -263,12 +274,14 @@ pub(super) static PRODUCTS: &[Product] = &[
     Product {
         name: "Portainer",
         names: &["/portainer", "/portainer-ce", "/portainer-ee"],
+        // Source: Portainer's own version check.
         data_step: Some(UpgradeRules { refusal: OneWayUpdates::AnyUpdate, advice: "back up /data first", ..BY_MAJOR }),
         ..PROGRAM
     },
     Product {
         name: "Gitea",
         names: &["/gitea"],
+        // Source: Gitea's own migration check.
         data_step: Some(UpgradeRules {
             refusal: OneWayUpdates::MinorOf(1),
             advice: "back up its database and its repositories first",
@@ -327,6 +340,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         default_directories: &["/data", "/bitnami/valkey/data"],
         directory_settings: &["--dir"],
         version_variables: &["VALKEY_VERSION"],
+        // Source: the versions of the RDB format.
         dump_formats: &[[9, 0]],
         ..DATABASE
     },
@@ -382,6 +396,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         default_directories: &["/cockroach/cockroach-data"],
         directory_settings: &["--store"],
         majors: 19..=99,
+        // Source: the CockroachDB manual.
         data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             advice: "back up first, skip no regular release, and finalize the upgrade afterwards",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::rows::short_name;
@@ -13,7 +14,7 @@ use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, SLACK};
 use crate::world::World;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChartEvent {
     pub at: Time,
     /// True if the event may have begun before `at`, because the logs or tasks do not reach back far enough.
@@ -40,7 +41,7 @@ pub struct ChartEvent {
     pub is_over: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ChartEventKind {
     /// A deploy, a scaling, or the creation or removal of a service.
@@ -55,7 +56,7 @@ pub enum ChartEventKind {
     Recovery,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChartCall {
     pub service: String,
     pub nodes: Vec<String>,

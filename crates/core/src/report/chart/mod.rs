@@ -5,6 +5,9 @@
 //! separately, within a fixed budget (see `chart_logs.rs` in the engine crate), and no verdict depends on that reading.
 //! The events come from `history::events::recent`, which also supplies the events of a diagnosis.
 //!
+//! Scaling down deletes tasks together with their logs. Once Docker has also forgotten that event, the chart's counts
+//! lack those tasks without saying so.
+//!
 //! Start at [`Chart::of`]. `queries` decides what has to be read. `rows` and `events` build the data, which is also the
 //! JSON output, with the events that `changes`, `crashes` and `errors` find. `headline`, `grid` and `event_lines` turn
 //! the data into text.
@@ -19,6 +22,7 @@ mod headline;
 mod queries;
 mod rows;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::event_lines::EventLine;
@@ -32,7 +36,7 @@ use crate::time::Time;
 use crate::timeline::activity::{SLICE, chart_start};
 use crate::world::{ChartedLog, World};
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Chart {
     pub stack: String,
     /// The start of the chart's first time slice.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::calls::host_names;
@@ -13,7 +14,7 @@ use crate::time::Time;
 use crate::timeline::activity::{Period, SLICES, Tally, slices};
 use crate::world::{ChartedLog, World};
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent, and two are fields of the JSON")]
 pub struct ChartRow {
     pub name: String,
@@ -42,7 +43,7 @@ pub struct ChartRow {
 }
 
 /// What a service logged in one time slice, excluding health checks.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChartSlice {
     pub state: SliceState,
     /// True if the log of some task was not read for this slice, so that the counts are lower bounds.
@@ -64,7 +65,7 @@ pub struct ChartSlice {
 
 /// Whether the logs of a time slice were read. When a bar covers several slices, the variant that is declared last
 /// wins.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum SliceState {
     #[default]

@@ -4,6 +4,7 @@
 use std::cmp::{Ordering, Reverse};
 
 use regex::bytes::Regex;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::reference::ImageRef;
@@ -12,7 +13,7 @@ use crate::reference::release::{Place, ReleaseTag, compile_tag_pattern, numbers_
 use crate::reference::tag::TagScheme;
 
 /// The size of an update, such as a patch or a new major version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
     /// A new digest for the same tag.

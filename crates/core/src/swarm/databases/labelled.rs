@@ -1,6 +1,7 @@
 //! Decides when a member of any clustered service may stop, using the commands in the labels `pinnace.ready` and
 //! `pinnace.step-down`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Situation;
@@ -10,7 +11,7 @@ use crate::text::sanitize::clean;
 
 /// A member of a clustered service that a step is going to stop, together with the members whose readiness decides
 /// whether it may stop.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LabelledMember {
     pub service: ServiceId,
     /// All members of the cluster, including the member that is stopped.
@@ -19,7 +20,7 @@ pub struct LabelledMember {
     pub allows_not_whole: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NamedMember {
     pub id: ServiceId,
     /// The service's name without the stack's prefix.

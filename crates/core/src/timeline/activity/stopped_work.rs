@@ -137,6 +137,8 @@ impl Activity {
         }
     }
 
+    /// Detects tasks that have logged nothing but startup messages since a deploy. The silence must be five times as
+    /// long as any pause before the deploy.
     fn silent_since_deploy(&self, (log, end): (&Self, Time), now: Time) -> Option<StoppedWork> {
         let silence = self.silence_since_start(now)?;
         let period = Period { from: log.begin()?.after(SETTLED).max(end.before(UNATTENDED)), to: end };
@@ -149,7 +151,7 @@ impl Activity {
     }
 
     /// Detects a worker that logged regularly and then stopped. Services that answer requests are excluded, because
-    /// their traffic may simply stop at night.
+    /// their traffic may simply stop at night. The silence must be ten times as long as any earlier pause.
     fn fallen_silent(&self, now: Time) -> Option<StoppedWork> {
         let work = self.work();
         let last = work.all().last().filter(|_| self.visits(Period::ALWAYS).all == 0)?.at;

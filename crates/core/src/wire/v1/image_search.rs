@@ -1,5 +1,6 @@
 //! The output of `pinnace where --json`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::reference::{Digest, digest_of};
@@ -8,7 +9,7 @@ use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 /// The output of `pinnace where --json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WhereOutput {
     /// The search term that was given to `pinnace where`.
     pub subject: String,
@@ -17,7 +18,7 @@ pub struct WhereOutput {
 }
 
 /// The search results for one cluster, in [`WhereOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchedCluster {
     pub cluster: String,
     /// The services that have or had the image. Services that are running the image come first.
@@ -36,7 +37,7 @@ pub struct SearchedCluster {
 }
 
 /// A service that has or had the searched image, in [`SearchedCluster`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FoundImage {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
@@ -69,7 +70,7 @@ pub struct FoundImage {
 }
 
 /// A service's image that could not be compared with the search term, in [`SearchedCluster`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UndecidedServiceImage {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,

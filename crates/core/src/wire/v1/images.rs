@@ -1,5 +1,6 @@
 //! The `--json` output of `pinnace outdated`, `keep`, `prune` and `inspect --tags`.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::reference::Digest;
@@ -9,14 +10,14 @@ use crate::swarm::GroupKey;
 use crate::time::Time;
 
 /// The output of `pinnace outdated --json`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct OutdatedOutput<'a> {
     pub cluster: &'a str,
     pub services: Vec<OutdatedEntry<'a>>,
 }
 
 /// The updates that are available for one service's image.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct OutdatedEntry<'a> {
     pub name: &'a str,
     pub group: Option<GroupKey>,
@@ -36,7 +37,7 @@ pub struct OutdatedEntry<'a> {
 }
 
 /// A newer image that a service can be updated to.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct OfferEntry<'a> {
     pub level: Level,
     /// For a moving tag, the old and new versions behind the tag, if known.
@@ -48,7 +49,7 @@ pub struct OfferEntry<'a> {
 }
 
 /// The output of `pinnace inspect REPO --tags --json`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct TagsOutput<'a> {
     pub repository: &'a str,
     pub tags: Vec<TagEntry<'a>>,
@@ -56,7 +57,7 @@ pub struct TagsOutput<'a> {
 }
 
 /// One image in [`TagsOutput`], with all tags that point to the image.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct TagEntry<'a> {
     pub tag: &'a str,
     pub created: Option<Time>,
@@ -66,14 +67,14 @@ pub struct TagEntry<'a> {
 }
 
 /// The output of `pinnace keep --json`: the images that a cleanup must not delete.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct KeepOutput<'a> {
     pub images: Vec<KeptImage<'a>>,
     pub is_complete: bool,
 }
 
 /// An image that a cleanup must not delete, with the reasons why the image is needed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct KeptImage<'a> {
     pub image: &'a str,
     #[serde(flatten)]
@@ -81,14 +82,14 @@ pub struct KeptImage<'a> {
 }
 
 /// The output of `pinnace prune --json`: the old images on each node, and whether they were removed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct PruneOutput<'a> {
     pub cluster: &'a str,
     pub nodes: &'a [PrunedNode],
 }
 
 /// The old images that `pinnace prune` found on one node.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct PrunedNode {
     pub node: String,
     /// The reason why the node's images could not be listed.
@@ -99,7 +100,7 @@ pub struct PrunedNode {
 }
 
 /// An old image on a node, and whether `pinnace prune` removed the image.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct PrunedImage {
     #[serde(flatten)]
     pub image: crate::report::old_images::NodeImage,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::image::contract_check::ContractViolation;
@@ -10,7 +11,7 @@ use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
 /// The output of `pinnace inspect --json` for one image.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ImageInspectOutput {
     /// The reference as given on the command line.
     pub image: String,
@@ -45,14 +46,14 @@ pub struct ImageInspectOutput {
 }
 
 /// Who signed an image, or why no signature was accepted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InspectSignature {
     pub signer: Option<String>,
     pub why: Option<String>,
 }
 
 /// One platform's image in [`ImageInspectOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InspectPlatformImage {
     /// The platform; `null` if the index and the image name none.
     pub platform: Option<Platform>,
@@ -65,7 +66,7 @@ pub struct InspectPlatformImage {
 }
 
 /// The result of comparing an image with its base image, in [`ImageInspectOutput`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InspectBase {
     /// The state: `up-to-date`, `outdated` or `unknown`.
     pub state: String,
@@ -79,7 +80,7 @@ pub struct InspectBase {
     pub why: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InspectContractResult {
     pub name: String,
     /// True if the image satisfies every rule in the contract file. `null` if some rules could not be checked and no

@@ -1,5 +1,6 @@
 //! The output of `pinnace why --json`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::circumstances::Circumstances;
@@ -11,7 +12,7 @@ use crate::report::node_report::NodeReport;
 use crate::time::Time;
 
 /// The output of `pinnace why --json`: what is wrong with services or with a node, and why.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WhyOutput {
     /// The services that have problems, and the services that cause those problems. A service named on the command line
     /// is always listed.
@@ -28,7 +29,7 @@ pub struct WhyOutput {
 }
 
 /// The explanation of one service's problems, in [`WhyOutput`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingService {
     /// The service's full name, including any stack prefix.
     pub name: String,
@@ -61,7 +62,7 @@ pub struct PendingService {
 }
 
 /// One reason why tasks are pending, in [`PendingService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingSentence {
     /// The number of tasks that are pending for this reason.
     pub tasks: u64,
@@ -75,7 +76,7 @@ pub struct PendingSentence {
 }
 
 /// Whether one node can run a task of a [`PendingService`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingNode {
     /// The node's host name.
     pub node: String,
@@ -87,7 +88,7 @@ pub struct PendingNode {
 }
 
 /// A scheduling condition, and whether a [`PendingNode`] meets the condition.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingCondition {
     /// What the service requires of a node, such as `active`, `4 GiB memory` or `zone==a`.
     pub condition: String,
@@ -101,7 +102,7 @@ pub struct PendingCondition {
 }
 
 /// An action that could get the tasks of a [`PendingService`] scheduled.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingRemedy {
     /// The kind: `rollback`, `pin-image`, `activate-node` or `other`.
     pub action: String,
@@ -114,7 +115,7 @@ pub struct PendingRemedy {
 // Node maintenance, which is part of `pinnace status --json` and `pinnace why NODE --json`.
 
 /// A condition that keeps a node from accepting new tasks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusCondition {
     /// The condition: `drained`, `paused`, `down`, or another node state that the Docker Engine reports.
     pub condition: String,
@@ -142,7 +143,7 @@ impl From<&NodeCondition> for StatusCondition {
 }
 
 /// The node in the output of `pinnace why NODE`, and what happened to the node's tasks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WhyNode {
     pub hostname: String,
     /// The conditions that keep the node from accepting new tasks.
@@ -159,7 +160,7 @@ pub struct WhyNode {
 }
 
 /// A service whose task was moved, and the node that the task runs on after the move.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WhyMovedTask {
     pub service: String,
     /// The host name of the node; `null` while the task runs nowhere.
@@ -167,7 +168,7 @@ pub struct WhyMovedTask {
 }
 
 /// A service with fewer running tasks than it should have.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WhyMissingTasks {
     pub service: String,
     pub running: u64,

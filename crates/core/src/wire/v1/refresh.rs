@@ -1,25 +1,27 @@
 //! The output of `pinnace refresh --json`.
 
+use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::queue::{EntryOutcome, Fate, QueueEntry};
 use crate::refresh::{Remark, RemarkKind};
 use crate::report::updates::Level;
 use crate::swarm::GroupKey;
-use crate::wire::without_spec_hashes;
+use crate::wire::PrintedPlan;
 
 /// The output of `pinnace refresh --json`: the planned updates and their outcomes.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct RefreshOutput<'a> {
     pub cluster: &'a str,
+    /// The highest level of update that this refresh allows.
     pub level: Level,
     pub updates: Vec<RefreshUpdate<'a>>,
+    /// The skipped updates and other problems.
     pub remarks: Vec<RefreshRemark<'a>>,
 }
 
 /// One update of `pinnace refresh`. It may cover several services, which are updated together.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct RefreshUpdate<'a> {
     pub group: &'a GroupKey,
     pub services: Vec<RefreshedService<'a>>,
@@ -29,11 +31,11 @@ pub struct RefreshUpdate<'a> {
     pub why: Option<String>,
     /// The name of the change that applied the update. `null` if no change was started.
     pub change: Option<String>,
-    pub plan: Value,
+    pub plan: PrintedPlan,
 }
 
 /// A service in a [`RefreshUpdate`], with the old and the new image.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct RefreshedService<'a> {
     pub name: &'a str,
     pub from: &'a str,
@@ -43,8 +45,9 @@ pub struct RefreshedService<'a> {
 }
 
 /// An update that `pinnace refresh` skipped for some services, with the reason.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct RefreshRemark<'a> {
+    /// The text output shows `down` as `failing`, and `failed` as `unknown`.
     pub kind: RemarkKind,
     pub services: &'a [String],
     pub text: &'a str,
@@ -66,7 +69,7 @@ impl<'a> From<&'a QueueEntry> for RefreshUpdate<'a> {
             outcome: entry.outcome(),
             why: Some(entry.describe()).filter(|text| !text.is_empty()),
             change: matches!(entry.fate, Fate::Runs | Fate::Ended(..)).then(|| plan.change_name()),
-            plan: without_spec_hashes(plan),
+            plan: PrintedPlan::of(plan),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The output of `pinnace releases --json`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::history::releases::ReleaseRow;
@@ -8,15 +9,17 @@ use crate::swarm::GroupKey;
 use crate::time::Time;
 use crate::timeline::Workload;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReleasesOutput {
+    /// Whether the swarm has the key for releases.
     pub enabled: bool,
     /// The stored releases, sorted by group and then newest first.
     pub releases: Vec<ReleaseEntry>,
+    /// The releases that cannot be used.
     pub skipped: Vec<SkippedEntry>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReleaseEntry {
     pub group: GroupKey,
     pub number: u64,
@@ -28,7 +31,7 @@ pub struct ReleaseEntry {
     pub services: Vec<ReleaseEntryService>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReleaseEntryService {
     pub name: String,
     pub image: String,
@@ -38,7 +41,7 @@ pub struct ReleaseEntryService {
     pub crashed_later: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SkippedEntry {
     pub group: GroupKey,
     #[serde(flatten)]
@@ -70,7 +73,7 @@ impl ReleasesOutput {
 }
 
 /// Identifies a release that the command has just stored.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KeptReleaseEntry {
     pub group: String,
     pub number: u64,
@@ -86,7 +89,7 @@ impl KeptReleaseEntry {
 }
 
 /// The output of `pinnace releases enable --json`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ReleasesEnabled {
     pub enabled: bool,
     /// How many releases are kept for each group.
@@ -97,7 +100,7 @@ pub struct ReleasesEnabled {
 }
 
 /// The output of `pinnace releases drop --json` and `pinnace releases disable --json`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ReleasesRemoved {
     /// Whether releases are still enabled. Present only in the output of `pinnace releases disable`.
     #[serde(skip_serializing_if = "Option::is_none")]

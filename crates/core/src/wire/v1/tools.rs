@@ -1,14 +1,16 @@
 //! The output of `pinnace check` and `pinnace config`.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::finding::{Code, Finding};
 use crate::text::source_text::ConfigWarning;
 
 /// The `--json` output of `pinnace check` for one file or group.
-#[derive(Clone, Debug, Serialize)]
-pub struct CheckOutput<'a, Group, Trust> {
-    pub group: Group,
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "CheckOutput")]
+pub struct CheckOutput<'a, Trust> {
+    pub group: String,
     pub findings: &'a [Finding],
     /// Which images each trust rule covers.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -16,13 +18,13 @@ pub struct CheckOutput<'a, Group, Trust> {
 }
 
 /// The `--json` output of `pinnace check` for a whole swarm, with the findings of each group.
-#[derive(Clone, Debug, Serialize)]
-pub struct SwarmCheckOutput<'a, Group, Trust> {
-    pub groups: Vec<CheckOutput<'a, Group, Trust>>,
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SwarmCheckOutput<'a, Trust> {
+    pub groups: Vec<CheckOutput<'a, Trust>>,
 }
 
 /// The explanation of one finding code, as `pinnace check --explain` prints it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct CodeEntry {
     pub code: &'static str,
     pub weight: &'static str,
@@ -33,13 +35,13 @@ pub struct CodeEntry {
 }
 
 /// The output of `pinnace config init --json`: the path of the file that was written.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ConfigInitOutput {
     pub configuration: String,
 }
 
 /// The output of `pinnace config check --json`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ConfigCheckOutput<'a> {
     /// The path of the configuration file. `null` if the file does not exist.
     pub configuration: Option<String>,
@@ -48,7 +50,7 @@ pub struct ConfigCheckOutput<'a> {
 }
 
 /// A mistake at a place in a file, or a setting that cannot be used.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum ConfigMistake<'a> {
     InFile(&'a ConfigWarning),
@@ -56,7 +58,7 @@ pub enum ConfigMistake<'a> {
 }
 
 /// The paths at which pinnace keeps its configuration and state.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ConfigPathsOutput {
     pub configuration: String,
     pub keymaps: String,

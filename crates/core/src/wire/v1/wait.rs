@@ -1,5 +1,6 @@
 //! The output of `pinnace wait --json`.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -8,7 +9,7 @@ use crate::diagnosis::Diagnosis;
 use crate::swarm::GroupKey;
 
 /// The output of `pinnace wait --json`: how another tool's deploy ended.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct WaitOutput {
     pub group: GroupKey,
     /// `done`, `too-early`, `needs-attention`, `timed-out` or `failed`.
@@ -17,6 +18,7 @@ pub struct WaitOutput {
     /// The services whose images were recorded as having worked.
     pub recorded: Vec<String>,
     /// The output that `pinnace rollback --json` would have printed. `null` if nothing was rolled back.
+    #[schemars(with = "Option<super::ChangeOutput<'static>>")]
     pub rollback: Value,
     pub new_errors: Vec<NewErrorEntry>,
     pub verified: Vec<VerifiedSite>,
@@ -26,7 +28,7 @@ pub struct WaitOutput {
 }
 
 /// The result of requesting a URL that had to work after the deploy.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct VerifiedSite {
     pub url: String,
     pub passed: bool,
@@ -34,7 +36,7 @@ pub struct VerifiedSite {
 }
 
 /// A service that caused `pinnace wait` to end with an outcome other than `done`.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct WaitFailure {
     pub service: String,
     pub why: String,

@@ -24,6 +24,7 @@ const KEEP: &str = "pinnace.releases.keep";
 const DROPPED: &str = "pinnace.releases.dropped.";
 /// The label with the time of the next check for expired releases. Releases expire only while this label exists.
 pub(super) const NEXT_EXPIRY: &str = "pinnace.releases.next-expiry";
+/// The minimum interval between two checks for expired releases.
 pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// The name of the config that records that an operator has disabled releases.
 pub(super) const DISABLED: &str = "pinnace.releases.disabled";

@@ -2,6 +2,8 @@
 //!
 //! The sampler runs in a loop. Creating a service for each reading would push the evidence of an incident out of the
 //! 256 events that a manager stores.
+//!
+//! The sampler does not run on drained or paused nodes, and does not see volumes on another filesystem.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,6 +27,7 @@ const LONGEST_LIFE: Duration = Duration::from_secs(590);
 /// The sampler's CPU limit, in billionths of a CPU. The sampler has limits but no reservations, so that it can start on
 /// a node that is short of resources.
 const CPU_LIMIT: u64 = 500_000_000;
+/// The memory limit of each sampler task, in bytes.
 const MEMORY_LIMIT: u64 = 64 << 20;
 const PROCESS_LIMIT: u64 = 32;
 

@@ -1,4 +1,9 @@
 //! Decides whether a service's own last deploy is to blame for its failures.
+//!
+//! The deploy is a suspect if its first task failed, if the error mentions an environment variable that the deploy
+//! changed, or if the error describes a defect in the image. The deploy is not blamed if the failure began earlier, or
+//! if the service ran well for a while after the deploy. Running out of memory is an exception, because a leak takes
+//! time.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! Decides whether a server is to blame for the crashes or logged errors of a client that uses it.
+//!
+//! A server that is down or was removed is a suspect if the error mentions it. A server that has just changed is a
+//! suspect if the client then crashes with connection errors. The change is not blamed if the server's other clients
+//! work, if the failure began before the change, or if the failure is limited to one node.
 
 use super::Beginning;
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};

@@ -4,6 +4,7 @@
 
 pub mod pace;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Describe;
@@ -63,7 +64,7 @@ pub struct ImageStep {
 }
 
 /// The versions behind two builds of a moving tag such as `latest`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TagVersions {
     pub from: Option<String>,
     pub to: Option<String>,
@@ -95,7 +96,7 @@ impl TagVersions {
 
 /// An image that was rebuilt on its node under the same tag. Such an image has no digest, so the service refers to it
 /// by image id.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rebuilt {
     /// The image's name and tag, as given to the build.
     pub name: String,
@@ -105,7 +106,7 @@ pub struct Rebuilt {
     pub replaced_id: Option<Digest>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoWayBack {
     /// Once the newer version has started, the older version can no longer use the service's data.
@@ -114,7 +115,7 @@ pub enum NoWayBack {
     TagMoved,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum CredentialOrigin {
     /// Keeps the credentials stored in the service.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::Step;
@@ -13,7 +14,7 @@ use crate::text::{clean, join_names};
 const NAMED: usize = 8;
 
 /// What is predicted to happen to a task when its node is drained or relabelled. The most urgent variants come first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum TaskFate {
     /// The task stops, and Docker never replaces it.
@@ -45,7 +46,7 @@ impl TaskFate {
 
 /// Whether a db node (a Patroni cluster of a pgEdge database) has another running instance when one of its instances
 /// stops.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OtherInstances {
     /// Another instance runs on a Swarm node that stays available.
@@ -68,7 +69,7 @@ impl OtherInstances {
 }
 
 /// The prediction for one task when its node is drained or relabelled. Requires plan format 2.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TaskForecast {
     /// Docker's id of the task; empty for a task that has yet to start.
     pub task: String,

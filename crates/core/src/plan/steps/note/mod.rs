@@ -7,6 +7,7 @@ mod wording;
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -17,7 +18,7 @@ use crate::swarm::{FailureAction, ManagerVotes, NodeState};
 use crate::text::clean;
 
 /// How much a note matters to the person who decides on a plan. The most important rank comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Rank {
     /// The step may cause downtime, lose a job's run or an earlier fix, or prevent a rollback. Every view shows these

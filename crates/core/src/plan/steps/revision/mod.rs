@@ -7,6 +7,7 @@
 
 mod words;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -15,7 +16,7 @@ use crate::swarm::{IMAGE, PartKey, SpecCopy};
 use crate::text::name_list::join_parts;
 
 /// The parts of a service's spec, such as the image or an environment variable, that differ from an earlier revision.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StepParts {
     /// All differing parts, including those that are not restored. The image comes first if it differs.
     pub list: Vec<PlannedPart>,
@@ -29,7 +30,7 @@ pub struct StepParts {
 }
 
 /// One part of a spec that a rollback can restore, such as a single environment variable.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedPart {
     #[serde(flatten)]
     pub key: PartKey,
@@ -48,7 +49,7 @@ pub struct PlannedPart {
 }
 
 /// The revisions before and after a step that restores a task template.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Restore {
     pub from: RestoreEnd,
     pub to: RestoreEnd,
@@ -59,7 +60,7 @@ pub struct Restore {
 
 /// Identifies a service's task template on one side of a restore, either before or after. The image is not included,
 /// because the step already has it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RestoreEnd {
     #[serde(flatten)]
     pub copy: SpecCopy,

@@ -125,6 +125,9 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
 /// Completes the steps that restore a stored release. Each step that changes a service gets a note with the release's
 /// age. Networks that need a new subnet are created last among the networks, so that they cannot take a subnet that
 /// another network is about to get back.
+///
+/// If another stack takes one of the release's subnets after the restore is planned but before it begins, the tasks
+/// never start. The operator then has to remove the restored stack, and restore the release again.
 pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: &ProposedRelease) {
     draft
         .steps

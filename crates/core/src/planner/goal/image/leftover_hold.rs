@@ -1,5 +1,8 @@
 //! Removes a *leftover hold*: the endless update delay of a canary that no change will end. Every step that replaces
 //! tasks has to remove the delay, or the step would stall too.
+//!
+//! For example, another tool's deploy replaces a hold. If Docker then rolls that deploy back, all tasks get the
+//! canary's image, and the endless delay returns.
 
 use std::time::Duration;
 

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -30,7 +31,7 @@ pub struct Instance {
 }
 
 /// A Spock subscription, which replicates the writes of one db node to another.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display, JsonSchema)]
 #[display("from {from} to {to}")]
 pub struct Subscription {
     pub from: String,
@@ -38,7 +39,7 @@ pub struct Subscription {
 }
 
 /// The replication that must recover after an instance restarts, before the next instance may stop.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReplicationRule {
     pub database: String,
     /// The control plane's service in the swarm, used if no address is configured.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::reference::image_at;
@@ -10,7 +11,7 @@ use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::sanitize::clean;
 
 /// The images and versions in a pgEdge database's spec, for the database, its db nodes and its supporting services.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ImageLayout {
     /// The database's image pin. If this is `None`, the control plane takes the image from its version manifest.
     pub image: Option<String>,
@@ -22,7 +23,7 @@ pub struct ImageLayout {
 }
 
 /// The image and version with which a db node overrides its database's values.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeLayout {
     /// True if the db node has its own `orchestrator_opts`. These replace the database's options entirely, even if they
     /// name no image.

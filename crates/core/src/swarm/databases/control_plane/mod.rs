@@ -24,6 +24,7 @@ use std::collections::BTreeSet;
 pub(crate) use instances::InstanceTrouble;
 pub use instances::{Instance, ReplicationRule, Subscription};
 pub use layout::{ImageLayout, NodeLayout};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub use spec::DatabaseSpec;
@@ -191,7 +192,7 @@ impl ManagedDatabase {
 }
 
 /// A request that asks the control plane to carry out a step. All steps of one db node share one request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Delegation {
     pub database: String,
     /// The control plane's service in the swarm, used if no address is configured.

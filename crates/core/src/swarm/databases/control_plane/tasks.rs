@@ -1,5 +1,6 @@
 //! Reads the control plane's tasks, which are its background operations on a database and are unrelated to swarm tasks.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -7,7 +8,7 @@ use super::{Instance, entries, text};
 use crate::swarm::ServiceId;
 
 /// An unfinished control plane task that a plan cancels before it touches a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OpenTask {
     pub database: String,
     /// The control plane's service in the swarm, used if no address is configured.

@@ -1,6 +1,7 @@
 //! Finds the services that may be members of a Patroni cluster, from their specs. API responses and logs settle the
 //! uncertain cases later.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::safety_labels::PATRONI_LABEL;
@@ -15,7 +16,7 @@ const MEMBER_VARIABLES: [&str; 2] = ["PATRONI_NAME", "PATRONI_POSTGRESQL_DATA_DI
 const PGEDGE_PORT: u16 = 8888;
 
 /// A service with one task that may be a member of a Patroni cluster.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct MemberService {
     pub id: ServiceId,
     pub name: String,
@@ -34,7 +35,7 @@ pub struct MemberService {
 }
 
 /// How to connect to a member's Patroni REST API.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct PatroniAccess {
     /// The port in the container.
     pub port: u16,

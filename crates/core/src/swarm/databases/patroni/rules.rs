@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Member, MemberService, MemberState, PatroniCluster};
@@ -15,7 +16,7 @@ use crate::text::size::size;
 use crate::text::{Hint, Problem, quoted};
 
 /// The conditions under which a step may stop a Patroni member's task.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub struct MemberRule {
     pub service: ServiceId,
@@ -53,7 +54,9 @@ impl MemberRule {
 }
 
 /// The role of a Patroni member in a plan. Members are updated in the order of the variants.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlannedRole {
