@@ -104,6 +104,7 @@ def measure_keys(path: str) -> list[str]:
     for _ in range(OPTIONS.turns):
         with Console(path) as console:
             open_picker(console)
+            console.list_column = 0
             console.wait(LISTED)
             for _ in range(KEYS):
                 times.append(console.move(DOWN, UP)[0])

@@ -69,6 +69,7 @@ class Console:
     """A console in a terminal of its own, which is left at the end."""
 
     CHOSEN = selection_color()
+    list_column = LIST_COLUMN  # 0 on a screen without the pane of clusters and nodes
 
     def __init__(self, path, screen=SCREEN, options=(), program=None):
         self.folder = tempfile.TemporaryDirectory()
@@ -109,7 +110,7 @@ class Console:
             self.unread += data
             self.arrived = time.monotonic()
         frame, _, self.unread = self.unread.partition(FRAME_END)
-        self.row = selected_row(frame, self.CHOSEN) or self.row
+        self.row = selected_row(frame, self.CHOSEN, self.list_column) or self.row
         return frame
 
     def wait(self, text, seconds=60):
@@ -136,7 +137,7 @@ class Console:
             if self.row != before:
                 return shown
             # While services fail, the list can be sorted anew just then: the next service comes to the line of the one before.
-            painted = painted or (selected_row(frame, self.CHOSEN) and shown)
+            painted = painted or (selected_row(frame, self.CHOSEN, self.list_column) and shown)
         return painted or (10.0, 0)
 
     def memory(self):
@@ -210,7 +211,7 @@ class Echo:
         return time.monotonic() - begun
 
 
-def selected_row(frame, color):
+def selected_row(frame, color, list_column):
     """Returns the row of the first text that a frame writes in the selection's colour, beside the pane of clusters and nodes: the
     shown cluster has that colour too."""
     parts = frame.split(color)
@@ -219,6 +220,6 @@ def selected_row(frame, color):
         if not moves:
             continue
         written = re.sub(rb"\x1b\[[0-9;?]*[A-Za-z]", b"", moves[-1].string[moves[-1].end():]).decode(errors="replace")
-        if int(moves[-1][2] or 1) + len(written) >= LIST_COLUMN:
+        if int(moves[-1][2] or 1) + len(written) >= list_column:
             return int(moves[-1][1])
     return None
