@@ -66,6 +66,11 @@ async fn a_rollback() {
     assert!(desk.text().contains("no service needs attention") && desk.text().contains(" requests"), "{}", desk.text());
     frames.push((captioned(&desk, "", "The chart shows that requests are served again."), 4));
     compare_file("demo-incident", &svg::animation(&frames, &svg::TERMINALS[0]));
+
+    desk.press("esc");
+    let is_green = |text: &str| text.contains("18 services healthy") && text.contains("GET /api/");
+    desk.wait("the healthy swarm", 120, is_green).await;
+    assert!(!desk.text().contains('✖'), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
