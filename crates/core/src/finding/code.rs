@@ -764,9 +764,10 @@ codes! {
         "the layers in which the two images differ, up to 50 MB of each";
     UndoesHotfix = "undoes-hotfix", "warning":
         "Deploying the stack file would overwrite an environment variable or a limit that was changed with \
-         `pinnace set`.";
+         `pinnace set`, or a config or secret that was changed with `pinnace rotate`.";
         "the file overwrites the hotfix for memory";
-        "To keep the hotfix, copy the output of `pinnace pins SERVICE --permanent` into the file.";
+        "To keep the hotfix, copy the output of `pinnace pins SERVICE --permanent` into the file. After a \
+         rotation, put the new content in the config's or secret's source file.";
         "the journal";
     ReplicasReset = "replicas-reset", "warning":
         "The stack file sets no replica count, so the deploy scales the service to 1. Or the deploy starts a service \

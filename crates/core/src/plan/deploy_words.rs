@@ -20,6 +20,11 @@ impl Plan {
         self.deploy.as_ref().is_some_and(|source| source.files.is_empty())
     }
 
+    /// Returns the version of a config or secret that a rotation moves the services to.
+    pub(crate) fn rotates(&self) -> Option<&str> {
+        self.deploy.as_ref()?.rotates.as_deref()
+    }
+
     pub fn restored_release(&self) -> Option<u64> {
         self.deploy.as_ref()?.release
     }

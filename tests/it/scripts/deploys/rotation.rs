@@ -123,3 +123,42 @@ async fn a_pipeline_is_not_told_that_an_edited_or_emptied_file_is_deployed() {
         says(&deploy(&operator, &edited, &["--rotate"]).await.exit(1), &["this one has 0"]);
     }
 }
+
+async fn rotate(operator: &Operator, kind: &str, content: u8) {
+    let path = operator.home().join("content");
+    std::fs::write(&path, content.to_string()).unwrap();
+    run(operator, &["rotate", kind.trim_end_matches('s'), "shop_conf", path.to_str().unwrap()]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_stale_file_does_not_silently_undo_a_rotation() {
+    for kind in KINDS {
+        let (swarm, operator) = deployed(&file(kind, 1, "1")).await;
+        rotate(&operator, kind, 2).await;
+        run(&operator, &["restart", "shop_api"]).await.exit(0);
+        let pipeline = swarm.at("node-2");
+        let stopped = deploy(&pipeline, &file(kind, 1, "1"), &["--rotate"]).await.exit(3);
+        says(&stopped, &["replaces shop_conf.v2, which came from a rotation"]);
+        assert_eq!(mounted(&swarm).await.0, "shop_conf.v2");
+
+        // Once the file has been deployed with the rotated content, its next edit is an ordinary one.
+        deploy(&pipeline, &file(kind, 2, "2"), &["--rotate"]).await.exit(0);
+        deploy(&pipeline, &file(kind, 3, "2"), &["--rotate"]).await.exit(0);
+        assert_eq!(mounted(&swarm).await.0, "shop_conf.v3");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_rotation_does_not_hide_an_earlier_hotfix() {
+    for kind in KINDS {
+        let (swarm, operator) = deployed(&file(kind, 1, "1")).await;
+        run(&operator, &["set", "shop_api", "--env-add", "A=2"]).await.exit(0);
+        for content in [2, 3] {
+            rotate(&operator, kind, content).await;
+            let stopped = deploy(&swarm.at("node-2"), &file(kind, content, "1"), &[]).await.exit(3);
+            says(&stopped, &["overwrites the hotfix"]);
+        }
+    }
+}

@@ -36,14 +36,36 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
     }
 }
 
+/// Lists the versions of configs and secrets that a service was rotated to since a stack file last changed the service.
+fn rotations<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a str> {
+    let done = world.history(group).updates_of(&service.id).filter(|change| change.state == StepState::Done);
+    done.take_while(|change| !change.plan.deploys_file()).filter_map(|change| change.plan.rotates()).collect()
+}
+
+/// Returns those [`rotations`] whose version the service still uses. They are found by name, because a new version had
+/// no id yet when the plan hashed the spec.
+pub(crate) fn rotations_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a str> {
+    let mut versions = rotations(world, group, service);
+    versions.retain(|name| service.names.references.iter().any(|own| own.name == *name));
+    versions
+}
+
 /// Returns the hotfix edits that are still in a service's spec. Only the changes that have been read from the journal
-/// so far are considered. An image is left out, because it is pinned.
+/// so far are considered. An image is left out, because it is pinned, and so are [`rotations_in_effect`].
 pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
+    let is_rotated = !rotations_in_effect(world, group, service).is_empty();
+    let rotated = if is_rotated { rotations(world, group, service) } else { Vec::new() };
     let changes = world.history(group).updates_of(&service.id);
     for change in changes.filter(|change| change.plan.is_hotfix() && change.state == StepState::Done) {
         let Some(rewrite) = &change.image.rewrite else { continue };
+        if let Some(version) = change.plan.rotates() {
+            if rotated.contains(&version) {
+                before = Some(&rewrite.from.revision);
+            }
+            continue;
+        }
         let result = SpecCopy { outer: None, ..rewrite.to.revision.clone() };
         if before.map_or_else(|| world.has_parts(service, &result), |later| later.template == result.template) {
             found.extend(rewrite.beside_image());

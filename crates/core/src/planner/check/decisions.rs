@@ -1,13 +1,13 @@
 //! Warns if deploying a stack file would undo an operator's earlier decision: a replica count, a rollback or a hotfix.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{hotfixes_in_effect, returned};
+use crate::history::{hotfixes_in_effect, returned, rotations_in_effect};
 use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate, Step, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{GroupKind, Service, ServiceMode, member_of};
 use crate::text::command::Command;
-use crate::text::quoted;
+use crate::text::{clean, quoted};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     let mut checked = CheckResult::default();
@@ -83,6 +83,13 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
     if !undone.is_empty() {
         let message = format!("the file overwrites the hotfix for {}", PartChange::join(undone));
         warn(Code::UndoesHotfix, message, format!("to keep the hotfix, copy the output of {lines} into the file"));
+    }
+    for version in rotations_in_effect(world, group, service) {
+        if proposed.after.names.references.iter().all(|own| own.name != version) {
+            let message = format!("the deploy replaces {}, which came from a rotation", clean(version));
+            let hint = "if the stack's files still have the old content, put the rotated content there first";
+            warn(Code::UndoesHotfix, message, hint.to_owned());
+        }
     }
     found
 }
