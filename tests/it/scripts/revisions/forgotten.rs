@@ -33,6 +33,24 @@ async fn a_console_restores_the_revision_that_it_offered() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_hint_leads_past_a_deploy_that_came_after_the_failures_began() {
+    let second_deploys: [fn(&Swarm); 2] = [
+        |swarm| meddle(swarm, "web", |spec| set_variable(spec, "A", "2")),
+        |swarm| deploy(swarm, "web", "late", crash),
+    ];
+    for second_deploy in second_deploys {
+        let swarm = swarm_of(&["web"], 1, "");
+        deploy(&swarm, "web", "crash", |_| ());
+        pass(12).await;
+        second_deploy(&swarm);
+        pass(8).await;
+        let why = swarm.at("node-1").run(&["why", "web"]).await.exit(1);
+        says(&why, "already failing before the last deploy");
+        says(&why, "choose a revision from before both changes");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_previous_spec_whose_update_was_paused_is_passed_over() {
     let swarm = swarm_of(&["web"], 1, "");
     deploy(&swarm, "web", "crash", |_| ());

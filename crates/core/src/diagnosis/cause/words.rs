@@ -8,7 +8,7 @@ use crate::diagnosis::cause::causes;
 use crate::diagnosis::lost_nodes::{has_rejoined, way_to_manager};
 use crate::diagnosis::remedy::{advice, go_forward, step};
 use crate::diagnosis::{NextStep, Remedy, SuspectKind};
-use crate::history::Deploy;
+use crate::history::{Deploy, Past};
 use crate::reference::{apart, same, short};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::safety_labels::WORKLOAD_LABEL;
@@ -133,12 +133,23 @@ impl Trouble<'_> {
             reasons.push("Docker's task history no longer shows when the failures began.".to_owned());
         }
         let name = &self.service.name;
-        let next = if suspects.iter().any(|suspect| suspect.objection == Some(Objection::UnprovenImage)) {
+        let needs_older_revision = |suspect: &Suspect<'_>| match (&suspect.cause, suspect.objection) {
+            (Cause::Deploy(_), Some(Objection::TroubleIsOlder)) => self.began_with_earlier_deploy(),
+            (_, objection) => objection == Some(Objection::UnprovenImage),
+        };
+        let next = if suspects.iter().any(needs_older_revision) {
             step("choose a revision from before both changes", Command::Revisions(name.clone())).into()
         } else {
             self.read_log()
         };
         Worded::new(SuspectKind::Unknown, "", "unknown", next).because(reasons.join(" "))
+    }
+
+    /// True if the failures began right after a deploy that is older than the last one.
+    fn began_with_earlier_deploy(&self) -> bool {
+        let past = Past::of(self.world, self.service);
+        let mut earlier = past.deploys.iter().skip(1).filter(|own| own.images().is_some() || !own.edits.is_empty());
+        earlier.any(|own| self.began.may_follow(own.at) && self.began.at.since(own.at) < FIRST_FAILURE)
     }
 
     /// Returns the next step if nothing explains the failures. Only its operator knows whether a program that keeps
