@@ -97,3 +97,19 @@ async fn a_deploy_says_once_that_it_replaces_a_pin_that_was_set_by_hand() {
     let said = deploy(&operator, &json!({ "web": service("1") }), &["--ack"]).await.exit(0);
     assert!(!said.has("replaces the pin"), "{said:#?}");
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_rollback_is_no_longer_open_once_the_file_has_been_deployed() {
+    let (swarm, operator) = deployed(&shop()).await;
+    set_tag(&swarm, "shop_api", "crash");
+    pass(30).await;
+    run(&operator, &["rollback", "shop_api", "--ack"]).await.exit(0);
+    let open = async || run(&swarm.at("node-2"), &["report", "--json"]).await.exit(0).json()["open"].to_string();
+    assert!(open().await.contains("shop_api: 1 will be overwritten"));
+
+    let mut file = shop();
+    file["web"] = service("2");
+    deploy(&operator, &file, &[]).await.exit(0);
+    assert_eq!(open().await, "[]");
+}

@@ -269,10 +269,24 @@ impl<'a> RollbackStep<'a> {
         })
     }
 
-    /// Returns the image and spec parts that this step restored, if they are still relevant: the service still has
-    /// them, or the rolled-back version has replaced them again.
+    /// True if pinnace has deployed a stack file to the service since this rollback. What the service kept of the
+    /// rollback is then in that file.
+    fn is_followed_by_file(self, service: &Service) -> bool {
+        let done = self.later().filter(|entry| entry.ticket.labels.state == ChangeState::Done);
+        let plans = done.filter_map(|entry| Some(&entry.record.as_ref()?.plan));
+        plans.filter(|plan| plan.deploys_file() && plan.restored_release().is_none()).any(|plan| {
+            plan.image_update(&service.id).is_some()
+                || plan.deploy.as_ref().is_some_and(|source| source.unchanged.contains(&service.name))
+        })
+    }
+
+    /// Returns the image and spec parts that this step restored, if they are still relevant: the service has them and
+    /// the stack file may not, or the rolled-back version has replaced them again.
     fn restored(self, world: &World, service: &Service) -> Option<Restored> {
         let returned = self.returned(world, service);
+        if returned.is_none() && self.is_followed_by_file(service) {
+            return None;
+        }
         let image = self.images().map(|(_, restored)| restored).filter(|restored| {
             is_same_build(service.image(), restored) || returned.as_ref().is_some_and(|back| back.image.is_some())
         });
