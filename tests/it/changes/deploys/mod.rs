@@ -217,6 +217,21 @@ fn the_login_reaches_new_and_unchanged_services() {
 
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
+fn a_deploy_that_only_adds_the_missing_login_waits_for_the_tasks() {
+    let lab = Lab::get();
+    let stack = Stack::new(&lab);
+    let path = format!("{}/{}/private:1", lab.auth_registry, stack.name);
+    let private = Image::push(&path, "sleep", &["--label", &format!("of={path}")]);
+    stack.program.login(&lab.auth_registry, &lab.auth_user, &lab.auth_password);
+    let file = json!({ "version": "3.8", "services": { "app": { "image": private.text } } });
+    let said = stack.deploy(&file, &[]).exit(1);
+    assert!(said.err.contains("`--send-credentials`"), "{said:?}");
+    let said = stack.deploy(&file, &["--send-credentials"]).exit(0);
+    assert_eq!(lab.engine(1).running(&format!("{}_app", stack.name)).len(), 1, "{said:?}");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_login_runs_no_job_and_its_restarts_are_in_the_plan() {
     let lab = Lab::get();
     let stack = Stack::new(&lab);

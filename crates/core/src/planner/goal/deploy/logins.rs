@@ -4,7 +4,7 @@
 //! differs in nothing else.
 
 use crate::finding::{Code, Severity};
-use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
+use crate::plan::{Note, ObjectStep, ProposedService, ServiceFate, TaskImpact};
 use crate::planner::object_steps::continued_update;
 use crate::planner::object_steps::object_step;
 use crate::planner::{Draft, Inputs, about};
@@ -23,7 +23,7 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         let message = format!("keeps its registry credentials, because sending new ones would {effect}");
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
-    let repairs = !input.deploys_file() && fails_to_pull(input, service);
+    let repairs = repairs(input, service, proposed);
     let effect = if repairs { retried_tasks(input, service) } else { TaskImpact::default() };
     let effect = add_restarts(input, service, proposed, effect);
     let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
@@ -60,6 +60,16 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     };
     draft.findings.extend(harm.map(|(harm, hint)| about(service, Severity::Warning, Code::LoginSent, harm).hint(hint)));
     draft.steps.push(step);
+}
+
+/// True if the credentials are meant to get a service's tasks started, so that the change has to wait for those. A
+/// deploy that changes other services does not depend on a service that was failing before.
+pub(super) fn repairs(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
+    let mut all = input.proposal.iter().flat_map(|proposal| &proposal.services);
+    proposed.has_login
+        && fails_to_pull(input, service)
+        && side_effect(input, service).is_none()
+        && (!input.deploys_file() || all.all(|other| other.fate == ServiceFate::Unchanged))
 }
 
 /// Counts the tasks that Docker starts once it can pull the image: the missing tasks, and the replacements for old

@@ -123,10 +123,10 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
             }
             _ => {
                 source.unchanged.push(name.clone());
-                // A hotfix that only sends registry credentials is meant to fix the failing service.
-                if (input.deploys_file() || !proposed.has_login)
-                    && unchanged::watch_or_report(input, draft, service, workload)
-                {
+                // A change that only sends registry credentials is meant to fix the failing service.
+                let is_fix =
+                    if input.deploys_file() { logins::repairs(input, service, proposed) } else { proposed.has_login };
+                if !is_fix && unchanged::watch_or_report(input, draft, service, workload) {
                     source.failing.push(name.clone());
                 }
                 logins::send(input, draft, service, proposed);
