@@ -262,15 +262,16 @@ pub fn short_named(image: &str) -> String {
     clean(&ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(true)))
 }
 
-/// Returns short forms of two images that tell the images apart: the tags, with short digests added if the tags are
-/// equal.
+/// Returns short forms of two images that tell the images apart: the tags, with the images' names if those differ, or
+/// else with short digests if the tags are equal.
 pub fn apart(one: &str, other: &str) -> (String, String) {
     let (Ok(left), Ok(right)) = (ImageRef::parse(one), ImageRef::parse(other)) else {
         return (short(one), short(other));
     };
-    if left.tag != right.tag || left.tag.is_none() {
+    let with_name = left.name() != right.name() && !left.is_id() && !right.is_id();
+    if with_name || left.tag != right.tag || left.tag.is_none() {
         let digits = commit::digits_apart([left.tag_or_latest(), right.tag_or_latest()]);
-        return (left.short_with(false, digits), right.short_with(false, digits));
+        return (left.short_with(with_name, digits), right.short_with(with_name, digits));
     }
     let with_digest = |image: &ImageRef| match &image.digest {
         Some(digest) => format!("{}@{}", image.short(false), digest.short()),

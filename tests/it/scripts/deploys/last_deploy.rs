@@ -164,3 +164,12 @@ async fn another_clients_scaling_is_named_with_the_command_that_undoes_it() {
     run(&operator, &["scale", "shop_web=2"]).await.exit(0);
     assert_eq!(specs(&swarm).await, before);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_move_to_another_repository_names_both_images() {
+    let swarm = swarm(&["api"], "");
+    let image = swarm.image("redis:7.2.1").1;
+    meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
+    pass(60).await;
+    says(&run(&swarm.at("node-1"), &["why", "shop_api"]).await.exit(0), &["from app:1 to redis:7.2.1"]);
+}
