@@ -60,7 +60,7 @@ pub fn build(report: &ConnectionReport) -> Doc {
         let nodes = counted(report.nodes.len(), "node");
         doc.paragraph(Tone::Good.of("✓ "), format!("every task that was tried answers, from {nodes}"));
     } else if report.faults.is_empty() {
-        doc.say("No call was tested.");
+        doc.say("No call was tested. A test needs a running service with an overlay network and a known port.");
     }
     for gap in &report.untested {
         doc.paragraph(Tone::Unknown.of("? "), Tone::Plain.prose(format!("not tested: {gap}")));

@@ -138,7 +138,9 @@ impl PinnedImage<'_> {
         };
         let hint = |name: &str| match age {
             Some(age) => Hint::from(age),
-            None => "roll back instead with " + Command::rollback(name) + ", or pin another image",
+            None => {
+                "if you do not want that image, roll back with " + Command::rollback(name) + ", or pin another image"
+            }
         };
         let names = self.services.iter().map(|service| service.name.clone());
         Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).on(names).service_hint(hint).on([]))

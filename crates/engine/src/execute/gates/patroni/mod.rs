@@ -238,8 +238,10 @@ impl PatroniGate {
             }
             Err(why) => {
                 let name = &turn.step.name;
-                let text =
-                    format!("Patroni cannot be reached ({why}): check with `patronictl list` that {name} may stop");
+                let text = format!(
+                    "Patroni cannot be reached ({why}), so pinnace cannot switch over: check with `patronictl list` \
+                     that {name} may stop"
+                );
                 return Ok(GateVerdict::Ask(Some(ChangeRisk::WithoutPatroni(turn.at)), text));
             }
             Ok(cluster) => match cluster.way(&self.rule, &now) {
