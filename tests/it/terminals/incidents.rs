@@ -106,7 +106,10 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
     terminal.press("ggjD");
     let names_image = |line: &str| line.contains(" image ") && line.contains("it/drain/app:2");
     terminal.wait("the details of the service", limit(10), |text| text.lines().any(names_image));
-    assert!(!terminal.text().contains("non-zero exit"), "{}", terminal.text());
+    // Like `why`, the details tell of the recent crash, but only as that of the replaced image.
+    let text = terminal.text();
+    let exits: Vec<_> = text.lines().filter(|line| line.contains("non-zero exit")).collect();
+    assert!(matches!(exits[..], [line] if line.contains("failed before image bad was replaced")), "{text}");
     engine.set_availability(node, "active");
 }
 
