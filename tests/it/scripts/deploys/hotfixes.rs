@@ -113,3 +113,36 @@ async fn a_rollback_is_no_longer_open_once_the_file_has_been_deployed() {
     deploy(&operator, &file, &[]).await.exit(0);
     assert_eq!(open().await, "[]");
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn another_tools_edit_ends_only_the_part_of_a_hotfix_that_it_replaces() {
+    let (swarm, operator) = deployed(&shop()).await;
+    run(&operator, &["set", "shop_api", "--env-add", "A=2", "--env-add", "B=2", "--limit-memory", "1G"]).await.exit(0);
+    let url = format!("DB_URL={MARKER}");
+    for (path, value, kept) in [
+        ("/ContainerSpec/Env", json!([url, "A=2", "B=2", "THEIRS=1"]), "environment A, B · memory"),
+        ("/ContainerSpec/Env", json!([url, "A=2", "B=3"]), "environment A · memory"),
+        ("/Resources/Limits", json!({ "MemoryBytes": 1 << 30, "NanoCPUs": 500_000_000 }), "environment A · memory"),
+        ("/Resources/Limits", json!({ "MemoryBytes": 1 << 29 }), "environment A"),
+    ] {
+        meddle(&swarm, "shop_api", |spec| *spec["TaskTemplate"].pointer_mut(path).unwrap() = value);
+        pass(60).await;
+        let plan = deploy(&swarm.at("node-2"), &shop(), &["--dry-run", "--json"]).await.exit(0).json();
+        let warning = plan["findings"].as_array().unwrap().iter().find(|found| found["code"] == "undoes-hotfix");
+        let message = warning.map(|found| &found["message"]);
+        assert_eq!(message, Some(&json!(format!("the file overwrites the hotfix for {kept}"))));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_hotfix_that_was_deployed_from_the_file_is_an_ordinary_setting() {
+    let (_swarm, operator) = deployed(&shop()).await;
+    run(&operator, &["set", "shop_api", "--env-add", "A=2"]).await.exit(0);
+    let mut file = json!({ "api": service("2") });
+    for value in [2, 3] {
+        file["api"]["environment"]["A"] = json!(value);
+        deploy(&operator, &file, &[]).await.exit(0);
+    }
+}

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::history::evidence::revisions::{before_relabelling, revisions_in};
+use crate::history::evidence::revisions::{before_relabelling, revisions, revisions_in};
 use crate::history::past::Past;
 use crate::history::past::earlier_fields::undone;
 use crate::history::{CandidateSource, RollbackTarget};
 use crate::journal::{ChangeEntry, GroupHistory, JournaledStep, ServiceChange};
-use crate::plan::{ObjectStep, PartChange, Plan, Step, StepState};
+use crate::plan::{ObjectStep, PartChange, Plan, Rewrite, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
 use crate::world::World;
@@ -36,18 +36,20 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
     }
 }
 
-/// Lists the versions of configs and secrets that a service was rotated to since a stack file last changed the service.
-fn rotations<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a str> {
+/// Lists the hotfixes and rotations since a stack file last changed the service, newest first. Whatever that deploy kept
+/// of earlier ones is in the file.
+fn since_file<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<ServiceChange<'a>> {
     let done = world.history(group).updates_of(&service.id).filter(|change| change.state == StepState::Done);
-    done.take_while(|change| !change.plan.deploys_file()).filter_map(|change| change.plan.rotates()).collect()
+    done.take_while(|change| !change.plan.deploys_file() || change.plan.restored_release().is_some())
+        .filter(|change| change.plan.is_hotfix())
+        .collect()
 }
 
-/// Returns those [`rotations`] whose version the service still uses. They are found by name, because a new version had
-/// no id yet when the plan hashed the spec.
+/// Returns the versions of configs and secrets that the service was rotated to, and still uses. They are found by name,
+/// because a new version had no id yet when the plan hashed the spec.
 pub(crate) fn rotations_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a str> {
-    let mut versions = rotations(world, group, service);
-    versions.retain(|name| service.names.references.iter().any(|own| own.name == *name));
-    versions
+    let versions = since_file(world, group, service).into_iter().filter_map(|change| change.plan.rotates());
+    versions.filter(|name| service.names.references.iter().any(|own| own.name == *name)).collect()
 }
 
 /// Returns the hotfix edits that are still in a service's spec. Only the changes that have been read from the journal
@@ -56,12 +58,10 @@ pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
     let is_rotated = !rotations_in_effect(world, group, service).is_empty();
-    let rotated = if is_rotated { rotations(world, group, service) } else { Vec::new() };
-    let changes = world.history(group).updates_of(&service.id);
-    for change in changes.filter(|change| change.plan.is_hotfix() && change.state == StepState::Done) {
+    for change in since_file(world, group, service) {
         let Some(rewrite) = &change.image.rewrite else { continue };
-        if let Some(version) = change.plan.rotates() {
-            if rotated.contains(&version) {
+        if change.plan.rotates().is_some() {
+            if is_rotated {
                 before = Some(&rewrite.from.revision);
             }
             continue;
@@ -70,11 +70,31 @@ pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service
         if before.map_or_else(|| world.has_parts(service, &result), |later| later.template == result.template) {
             found.extend(rewrite.beside_image());
             before = Some(&rewrite.from.revision);
+        } else {
+            found.extend(surviving_edits(world, service, rewrite));
         }
     }
     found.sort_by_key(|change| &change.key);
     found.dedup_by_key(|change| change.key.clone());
     found
+}
+
+/// Returns the edits of `rewrite` that later updates have left alone. The journal has no values, so this is known only
+/// while Docker keeps a copy of the task template that `rewrite` produced.
+fn surviving_edits<'a>(world: &World, service: &Service, rewrite: &'a Rewrite) -> Vec<&'a PartChange> {
+    let all = revisions(world, service);
+    let result = all.iter().find(|revision| revision.copy(false).template == rewrite.to.revision.template);
+    let Some((result, present)) = result.zip(all.first()) else { return Vec::new() };
+    let later = result.differences(present);
+    // A revision has one part for all limits and one for all constraints, while a hotfix edits them one by one.
+    let is_replaced = |edit: &PartChange| {
+        later.iter().any(|part| {
+            let is_same_field = part.key.path == edit.key.path;
+            (is_same_field && (part.key.name.is_empty() || part.key.name == edit.key.name))
+                || part.settings().iter().any(|changed| changed.setting == edit.word)
+        })
+    };
+    rewrite.beside_image().filter(|edit| edit.key.is_in_template() && !is_replaced(edit)).collect()
 }
 
 /// True if a pinnace deploy created or removed the named service at the time `at`. If a deploy was running then but its
