@@ -119,7 +119,7 @@ impl ServiceEffect {
 pub struct NewError {
     pub text: String,
     pub count: usize,
-    /// True if the error is confirmed to be new: the logs of the old tasks were read, and do not contain it.
+    /// True if the error is confirmed to be new: the old tasks logged enough to have shown it, and did not.
     pub is_compared: bool,
     /// True if the change replaced the service's tasks.
     pub is_of_new_tasks: bool,

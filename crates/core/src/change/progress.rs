@@ -417,7 +417,9 @@ impl Progress {
                 }
                 // The operator's earlier decision to continue does not cover a new failure, unless they gave up on this
                 // very step.
-                if *state == StepState::Failed && was == StepState::Updating && self.given_up.take() != Some(at) {
+                let is_new_failure =
+                    *state == StepState::Failed && matches!(was, StepState::Updating | StepState::Done);
+                if is_new_failure && self.given_up.take() != Some(at) {
                     self.passed.remove(&at);
                 }
                 // A step that is applied again can be rolled back again.
@@ -467,7 +469,7 @@ impl Progress {
                     Some(Problem { why: first, .. }) if step.has_returned() => {
                         format!("{first}; back on the new version: {why}")
                     }
-                    None if step.marks.contains(&StepMark::StayedUp) => {
+                    None if step.direction == Direction::Back && step.marks.contains(&StepMark::StayedUp) => {
                         format!("{why}, with the spec from before this change")
                     }
                     _ => why.clone(),

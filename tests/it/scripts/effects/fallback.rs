@@ -145,3 +145,30 @@ async fn an_update_warns_if_its_rollback_would_lack_the_old_image() {
     operator.run(&UPDATE).await.exit(0);
     operator.run(&["rollback", STORE, "--unverified", "--ack"]).await.exit(0);
 }
+
+/// The second attempt replaces the tasks of the rollback, whose logs are short if they have crashed.
+#[tokio::test(start_paused = true)]
+async fn continuing_an_interrupted_rollback_judges_the_new_version_like_the_first_time() {
+    for (new, exit, version) in [
+        ("behaviour = 'erring'", 1, "1.0.0"),
+        (CONVERTS_AND_LOGS_ERRORS, 5, "1.0.1"),
+        ("env = ['SIM_DATA_FORMAT=2', 'SIM_LOGS=GET / 500']", 5, "1.0.1"),
+        ("env = ['SIM_DATA_FORMAT=2', 'SIM_LOGS=GET / 404']", 5, "1.0.1"),
+    ] {
+        for pause in [0, 600] {
+            let swarm = shop("env = ['SIM_DATA_FORMAT=1', 'SIM_LOGS=GET / 200']", new);
+            let (seen, was_updated) = (swarm.clone(), Mutex::new(false));
+            let killed_in_rollback = swarm.behind("node-1", move |_, _| {
+                let (is_new, mut was_updated) = (tag(&seen, STORE) == "1.0.1", was_updated.lock().unwrap());
+                *was_updated |= is_new;
+                if *was_updated && !is_new { Act::Kill } else { Act::Pass }
+            });
+            assert_eq!(killed_in_rollback.run(&REFRESH).await.code, None);
+            pass(pause).await;
+            let said = swarm.at("node-1").run(&["resume", "shop", "--continue"]).await.exit(exit);
+            says(&said, &["shop_store: rolling back"]);
+            assert_eq!(tag(&swarm, STORE), version, "{said:?}");
+            assert_eq!(said.has("with the spec from before this change"), exit == 5, "{said:?}");
+        }
+    }
+}

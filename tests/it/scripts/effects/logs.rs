@@ -200,3 +200,23 @@ async fn a_log_that_cannot_be_read_excuses_no_error() {
         says(&said.exit(i32::from(version == "1.0.0")), &[words]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_old_log_that_is_too_short_excuses_no_error() {
+    const TOO_SHORT: &str = "the error counts as new, because the old log is missing or too short";
+    for (old, new, age, exit, words) in [
+        ("1000 INFO job done", "1000 KeyError: tax", 5, 5, TOO_SHORT),
+        ("1000 INFO job done", "3000 KeyError: tax", 15, 5, TOO_SHORT),
+        ("1000 GET /products 200", "1000 GET /products 500", 5, 5, TOO_SHORT),
+        ("1000 KeyError: tax", "900 KeyError: tax", 5, 0, "still failing, as before"),
+        ("1000 INFO job done", "900 INFO job done", 5, 0, "Done in 14 s"),
+    ] {
+        let swarm = shop("", "");
+        let [old, new] = [old, new].map(|line| format!("SIM_LOGS_EVERY_0={line}"));
+        set_variables(&swarm, STORE, &[&old]);
+        pass(age).await;
+        let said = swarm.at("node-1").run(&["set", STORE, "--env-add", &new, "--on-errors=fail", "--ack"]).await;
+        says(&said, &[words]);
+        assert!(said.code == Some(exit) && !said.has("the old ones did not"), "{old} {new}: {said:?}");
+    }
+}

@@ -232,10 +232,11 @@ impl<'a> Look<'a> {
     }
 
     pub fn new_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> NewError {
+        let before = error.past.and_then(|past| past.before.read());
         NewError {
             text: error.words.message.clone(),
             count: error.count,
-            is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
+            is_compared: error.would_show_before() && before.is_some_and(|log| log.errors == 0),
             is_of_new_tasks: self.has_new_tasks,
             requests: error.requests.map(|requests| requests.all),
             fails_most_requests: self.log().is_some_and(|log| log.outage.fails_most),

@@ -1,8 +1,8 @@
 //! Judges the log of a service whose tasks the change replaced. A comparison with the log of the old tasks shows which
 //! errors are new.
 //!
-//! A log that cannot be read is no good news. A failed read is repeated, and an error that still cannot be compared
-//! counts as new.
+//! A log that cannot be read, or is too short to show the error, is no good news. A failed read is repeated, and an
+//! error that still cannot be compared counts as new.
 
 use super::look::{Look, WAITS_FOR_END, WatchVerdict, still_failing, unrepaired};
 use super::scope::Patience;
@@ -85,7 +85,7 @@ impl NewTasks<'_> {
         !self.attribution.is_elsewhere() && error.is_some_and(|error| points_to_deploy(world, service, error))
     }
 
-    /// True if only a missing log could show that `error` is older than the change.
+    /// True if only a missing or longer log could show that `error` is older than the change.
     fn may_be_new(&self, error: &LoggedError) -> bool {
         error.is_uncompared() && !self.look.change.is_restart && !self.look.was_failing()
     }
@@ -257,8 +257,8 @@ impl NewTasks<'_> {
             !effect.culprits.is_empty() && error.last >= look.end_of_grace()
         };
         effect.harm = is_blamed.then_some(Harm::Errors);
-        if is_blamed && self.may_be_new(error) && self.old_log().is_none() {
-            effect.warnings.push("the error counts as new, because the earlier log is empty or missing".to_owned());
+        if is_blamed && self.may_be_new(error) && !error.would_show_before() {
+            effect.warnings.push("the error counts as new, because the old log is missing or too short".to_owned());
         }
     }
 

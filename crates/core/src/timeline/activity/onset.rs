@@ -30,20 +30,19 @@ impl ErrorOnset {
         }
 
         let is_from_start = past.is_start_whole && !began_later(error, past);
-        if is_from_start && past.before.read().is_some_and(|before| error.would_show(before)) {
-            Self::WithDeploy
-        } else {
-            Self::Unknown
-        }
+        if is_from_start && error.would_show_before() { Self::WithDeploy } else { Self::Unknown }
     }
 }
 
 impl LoggedError {
-    /// True if the error may have begun with the deploy, and a log that would show this could not be read.
+    /// True if the error may have begun with the deploy, and a log that would show this is missing or too short.
     pub(crate) fn is_uncompared(&self) -> bool {
-        let lacks_log = |past: &ErrorPast| past.before.read().is_none() || !past.is_start_whole;
-        ErrorOnset::of(self) == ErrorOnset::Unknown
-            && self.past.is_some_and(|past| lacks_log(&past) && !began_later(self, &past))
+        ErrorOnset::of(self) == ErrorOnset::Unknown && self.past.is_some_and(|past| !began_later(self, &past))
+    }
+
+    /// True if the replaced tasks logged enough that the error would have appeared, had they had the same fault.
+    pub(crate) fn would_show_before(&self) -> bool {
+        self.past.and_then(|past| past.before.read()).is_some_and(|before| self.would_show(before))
     }
 }
 

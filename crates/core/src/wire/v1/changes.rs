@@ -118,7 +118,7 @@ pub struct NewErrorEntry {
     pub service: String,
     pub text: String,
     pub count: usize,
-    /// True if pinnace read an older log, and did not find the error there.
+    /// True if an older log lacks the error, although it is long enough to have shown it.
     pub compared: bool,
     /// True if the deploy is blamed for the error.
     pub blamed: bool,
