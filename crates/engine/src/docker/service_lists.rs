@@ -8,10 +8,11 @@ use bytes::Bytes;
 use pinnace_core::swarm::databases::control_plane::is_control_plane;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{DATABASE, GroupKey, GroupKind, STACK, Service};
+use serde_json::value::RawValue;
 
 use super::client::{filters, strs};
 use super::read::{count_unreadable, entries, listing, readable};
-use super::releases::{holds_key, is_key_service};
+use super::releases::{is_key_service, take_key_service};
 use super::service_update::ServiceRevision;
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
 use crate::lock;
@@ -61,18 +62,20 @@ impl Docker {
     }
 
     fn decode_services(&self, body: &[u8], is_whole: bool) -> Result<ApiListing<Service>, DockerError> {
-        let (entries, offset) = (entries(SERVICES, body)?, self.clock_offset());
+        let (entries, offset) = (self.service_entries(body, is_whole)?, self.clock_offset());
         let mut list = readable(SERVICES, in_halves(&entries, |raw| json_decoder::service(raw, offset)), identity);
-        self.hide_own(&mut list.items, is_whole);
+        list.items.retain(|service| !is_own(service));
         Ok(list)
     }
 
-    fn hide_own(&self, services: &mut Vec<Service>, is_whole: bool) {
-        let has_key = services.iter().any(holds_key);
+    /// Splits a list into its entries, without the key service. Also notes whether releases are enabled.
+    fn service_entries<'a>(&self, body: &'a [u8], is_whole: bool) -> Result<Vec<&'a RawValue>, DockerError> {
+        let mut entries = entries(SERVICES, body)?;
+        let has_key = take_key_service(&mut entries);
         if has_key || is_whole {
             self.note_release_key(has_key);
         }
-        services.retain(|service| !is_own(service));
+        Ok(entries)
     }
 
     /// Lists the services that match the Docker filters in `wanted`, with their full specs. pinnace's own services are
@@ -154,13 +157,12 @@ impl Docker {
         known: &KnownServices,
     ) -> Result<ServiceList, DockerError> {
         let body = self.get_services(ids).await?;
-        let is_whole = ids.is_none();
+        let entries = self.service_entries(&body, ids.is_none())?;
         // The offset is part of the hash, because a decoded service has its times converted to this machine's clock.
         let offset = self.clock_offset();
         let mut known = lock(&known.0);
         let (mut ids, mut fresh) = (BTreeSet::new(), HashMap::new());
-        let mut entries: Vec<_> =
-            entries(SERVICES, &body)?.into_iter().map(|raw| (hash_of((raw.get(), offset)), raw)).collect();
+        let mut entries: Vec<_> = entries.into_iter().map(|raw| (hash_of((raw.get(), offset)), raw)).collect();
         entries.retain(|(hash, _)| known.get(hash).is_none_or(|id| !ids.insert(id.clone())));
         let read = in_halves(&entries, |(_, raw)| json_decoder::service(raw, offset));
         for ((hash, _), service) in entries.iter().zip(&read) {
@@ -169,7 +171,7 @@ impl Docker {
         }
         #[expect(clippy::filter_map_identity, reason = "unlike `flatten`, this reuses the memory of the large list")]
         let mut changed = count_unreadable(SERVICES, entries.len(), read.into_iter().filter_map(identity).collect());
-        self.hide_own(&mut changed.items, is_whole);
+        changed.items.retain(|service| !is_own(service));
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
             let changed: BTreeSet<&ServiceId> = fresh.values().collect();

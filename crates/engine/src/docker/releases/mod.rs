@@ -39,7 +39,7 @@ use serde_json::Value;
 pub use store::NotKept;
 use switch::{DISABLED, KeyService};
 pub use switch::{KEY_SERVICE, NotEnabled};
-pub(super) use switch::{holds_key, is_key_service};
+pub(super) use switch::{is_key_service, take_key_service};
 
 use super::{ConfigObject, Docker, DockerError, ServiceRevision};
 

@@ -11,7 +11,9 @@ use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::ObjectStep;
 use pinnace_core::swarm::{GroupKey, Service};
+use serde::Deserialize;
 use serde_json::json;
+use serde_json::value::RawValue;
 
 use super::{PREFIX, ReleaseKey, number_of};
 use crate::docker::spec_parts::set;
@@ -77,11 +79,38 @@ impl KeyService {
 /// True if this is the placeholder service whose labels hold the encryption key for releases, even if the key is
 /// damaged.
 pub(in crate::docker) fn is_key_service(service: &Service) -> bool {
-    service.name == KEY_SERVICE && (service.label(KEY).is_some() || service.label(KEEP).is_some())
+    marks_key_service(&service.name, &service.labels)
 }
 
-pub(in crate::docker) fn holds_key(service: &Service) -> bool {
-    is_key_service(service) && service.label(KEY).and_then(ReleaseKey::parse).is_some()
+fn marks_key_service(name: &str, labels: &BTreeMap<String, String>) -> bool {
+    name == KEY_SERVICE && (labels.contains_key(KEY) || labels.contains_key(KEEP))
+}
+
+/// Removes the key service from the entries of a list of services, and returns true if it holds a valid key.
+///
+/// Only its name and labels are decoded. Its spec mounts every release, and can take longer to decode than all other
+/// services together.
+pub(in crate::docker) fn take_key_service(entries: &mut Vec<&RawValue>) -> bool {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "PascalCase")]
+    struct Entry {
+        spec: Spec,
+    }
+    #[derive(Deserialize)]
+    #[serde(rename_all = "PascalCase")]
+    struct Spec {
+        name: String,
+        labels: BTreeMap<String, String>,
+    }
+
+    let mut candidates = entries.iter().enumerate().filter(|(_, raw)| raw.get().contains(KEY_SERVICE));
+    let found = candidates.find_map(|(at, raw)| {
+        let Entry { spec } = serde_json::from_str(raw.get()).ok()?;
+        marks_key_service(&spec.name, &spec.labels).then_some((at, spec.labels))
+    });
+    let Some((at, labels)) = found else { return false };
+    entries.remove(at);
+    labels.get(KEY).is_some_and(|key| ReleaseKey::parse(key).is_some())
 }
 
 impl Docker {
