@@ -72,9 +72,7 @@ pub use targets::last_worked::{RevisionChange, changed_since_good};
 pub(crate) use targets::last_worked::{only_in_previous_spec, worked_with_other_parts};
 pub use targets::part_names::NamedPart;
 pub use targets::revision_list::{newest_first, offers_parts, revision_list};
-pub(crate) use targets::rewrites::{
-    before_rewrite, hotfixes_in_effect, last_deploy_of, last_step_on, rotations_in_effect,
-};
+pub(crate) use targets::rewrites::{before_rewrite, hotfixes, last_deploy_of, last_step_on, rotations_in_effect};
 pub use targets::rollback_target::RollbackTarget;
 pub(crate) use targets::stack_deploy::{StackDeploy, Together};
 pub(crate) use targets::standing::{PassedDeploy, PastDeployOutcome, passed};

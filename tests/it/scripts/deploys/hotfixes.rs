@@ -146,3 +146,33 @@ async fn a_hotfix_that_was_deployed_from_the_file_is_an_ordinary_setting() {
         deploy(&operator, &file, &[]).await.exit(0);
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_hotfix_that_docker_has_no_copy_of_may_still_be_in_effect() {
+    let (swarm, operator) = deployed(&shop()).await;
+    run(&operator, &["set", "shop_api", "--env-add", "A=2"]).await.exit(0);
+    for edit in 0..6 {
+        let variables = json!([format!("DB_URL={MARKER}"), "A=2", format!("THEIRS={edit}")]);
+        meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = variables);
+        pass(60).await;
+    }
+    let mut file = shop();
+    says(&deploy(&swarm.at("node-2"), &file, &[]).await.exit(3), &["may overwrite the hotfix for environment A"]);
+    file["api"]["environment"]["A"] = json!(2);
+    deploy(&swarm.at("node-2"), &file, &[]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_hotfix_that_was_rolled_back_stays_ended_without_a_copy() {
+    let (swarm, operator) = deployed(&shop()).await;
+    run(&operator, &["set", "shop_api", "--env-add", "A=2"]).await.exit(0);
+    run(&operator, &["rollback", "shop_api"]).await.exit(0);
+    for _ in 0..6 {
+        run(&operator, &["restart", "shop_api"]).await.exit(0);
+    }
+    let mut file = shop();
+    file["api"]["environment"]["A"] = json!(3);
+    deploy(&swarm.at("node-2"), &file, &[]).await.exit(0);
+}

@@ -52,10 +52,18 @@ pub(crate) fn rotations_in_effect<'a>(world: &'a World, group: &GroupKey, servic
     versions.filter(|name| service.names.references.iter().any(|own| own.name == *name)).collect()
 }
 
-/// Returns the hotfix edits that are still in a service's spec. Only the changes that have been read from the journal
-/// so far are considered. An image is left out, because it is pinned, and so are [`rotations_in_effect`].
-pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
-    let mut found: Vec<&PartChange> = Vec::new();
+/// The edits that hotfixes made to a service's spec.
+#[derive(Default)]
+pub(crate) struct Hotfixes<'a> {
+    pub in_effect: Vec<&'a PartChange>,
+    /// The edits that a later update may or may not have replaced.
+    pub in_doubt: Vec<&'a PartChange>,
+}
+
+/// Returns the hotfix edits that may still be in a service's spec. Only the changes that have been read from the
+/// journal so far are considered. An image is left out, because it is pinned, and so are [`rotations_in_effect`].
+pub(crate) fn hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Hotfixes<'a> {
+    let mut found = Hotfixes::default();
     let mut before: Option<&SpecCopy> = None;
     let is_rotated = !rotations_in_effect(world, group, service).is_empty();
     for change in since_file(world, group, service) {
@@ -66,26 +74,33 @@ pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service
             }
             continue;
         }
-        let result = SpecCopy { outer: None, ..rewrite.to.revision.clone() };
-        if before.map_or_else(|| world.has_parts(service, &result), |later| later.template == result.template) {
-            found.extend(rewrite.beside_image());
+        let is_current = |copy: &SpecCopy| match before {
+            Some(later) => later.template == copy.template,
+            None => world.has_parts(service, &SpecCopy { outer: None, ..copy.clone() }),
+        };
+        if is_current(&rewrite.to.revision) {
+            found.in_effect.extend(rewrite.beside_image());
             before = Some(&rewrite.from.revision);
-        } else {
-            found.extend(surviving_edits(world, service, rewrite));
+        } else if let Some(edits) = surviving_edits(world, service, rewrite) {
+            found.in_effect.extend(edits);
+        } else if !is_current(&rewrite.from.revision) {
+            found.in_doubt.extend(rewrite.beside_image());
         }
     }
-    found.sort_by_key(|change| &change.key);
-    found.dedup_by_key(|change| change.key.clone());
+    found.in_doubt.retain(|edit| found.in_effect.iter().all(|known| known.key != edit.key));
+    for edits in [&mut found.in_effect, &mut found.in_doubt] {
+        edits.sort_by_key(|change| &change.key);
+        edits.dedup_by_key(|change| change.key.clone());
+    }
     found
 }
 
-/// Returns the edits of `rewrite` that later updates have left alone. The journal has no values, so this is known only
-/// while Docker keeps a copy of the task template that `rewrite` produced.
-fn surviving_edits<'a>(world: &World, service: &Service, rewrite: &'a Rewrite) -> Vec<&'a PartChange> {
+/// Returns the edits of `rewrite` that later updates have left alone. The journal has no values, so the result is `None`
+/// once Docker has no copy of the task template that `rewrite` produced.
+fn surviving_edits<'a>(world: &World, service: &Service, rewrite: &'a Rewrite) -> Option<Vec<&'a PartChange>> {
     let all = revisions(world, service);
     let result = all.iter().find(|revision| revision.copy(false).template == rewrite.to.revision.template);
-    let Some((result, present)) = result.zip(all.first()) else { return Vec::new() };
-    let later = result.differences(present);
+    let later = result?.differences(all.first()?);
     // A revision has one part for all limits and one for all constraints, while a hotfix edits them one by one.
     let is_replaced = |edit: &PartChange| {
         later.iter().any(|part| {
@@ -94,7 +109,7 @@ fn surviving_edits<'a>(world: &World, service: &Service, rewrite: &'a Rewrite) -
                 || part.settings().iter().any(|changed| changed.setting == edit.word)
         })
     };
-    rewrite.beside_image().filter(|edit| edit.key.is_in_template() && !is_replaced(edit)).collect()
+    Some(rewrite.beside_image().filter(|edit| edit.key.is_in_template() && !is_replaced(edit)).collect())
 }
 
 /// True if a pinnace deploy created or removed the named service at the time `at`. If a deploy was running then but its

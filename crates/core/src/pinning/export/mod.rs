@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::history::hotfixes_in_effect;
+use crate::history::hotfixes;
 use crate::history::returned::{self, Restored};
 use crate::image::registry::Facts;
 use crate::pinning::{EffectiveImage, ImageOrigin, effective};
@@ -124,7 +124,7 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
             parts.insert(0, crate::reference::short(service.image()));
         }
         parts.extend(
-            Some(PartChange::join(hotfixes_in_effect(world, group, service))).filter(|words| !words.is_empty()),
+            Some(PartChange::join(hotfixes(world, group, service).in_effect)).filter(|words| !words.is_empty()),
         );
         (!parts.is_empty())
             .then(|| (service, format!("{} will be overwritten unless you also change {owner}", parts.join(" · "))))
@@ -283,7 +283,7 @@ impl<'a> FixInput<'a> {
 
     fn hotfixes(&self, service: &Service) -> Vec<&'a PartChange> {
         if self.units.is_empty() {
-            return hotfixes_in_effect(self.world, self.group, service);
+            return hotfixes(self.world, self.group, service).in_effect;
         }
         self.units
             .iter()

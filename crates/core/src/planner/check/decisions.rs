@@ -1,7 +1,7 @@
 //! Warns if deploying a stack file would undo an operator's earlier decision: a replica count, a rollback or a hotfix.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{hotfixes_in_effect, returned, rotations_in_effect};
+use crate::history::{hotfixes, returned, rotations_in_effect};
 use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate, Step, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
@@ -78,11 +78,15 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         let message = format!("the file repeats the change to {parts}, which was rolled back");
         warn(Code::BringsBack, message, "undo that change in the file too".to_owned());
     }
-    let mut undone = hotfixes_in_effect(world, group, service);
-    undone.retain(|fix| rewrite.changes.iter().any(|change| change.key == fix.key));
-    if !undone.is_empty() {
-        let message = format!("the file overwrites the hotfix for {}", PartChange::join(undone));
-        warn(Code::UndoesHotfix, message, format!("to keep the hotfix, copy the output of {lines} into the file"));
+    let fixes = hotfixes(world, group, service);
+    for (mut edits, verb, hint) in [
+        (fixes.in_effect, "overwrites", format!("to keep the hotfix, copy the output of {lines} into the file")),
+        (fixes.in_doubt, "may overwrite", "to keep the hotfix, put the service's current values into the file".into()),
+    ] {
+        edits.retain(|fix| rewrite.changes.iter().any(|change| change.key == fix.key));
+        if !edits.is_empty() {
+            warn(Code::UndoesHotfix, format!("the file {verb} the hotfix for {}", PartChange::join(edits)), hint);
+        }
     }
     for version in rotations_in_effect(world, group, service) {
         if proposed.after.names.references.iter().all(|own| own.name != version) {
